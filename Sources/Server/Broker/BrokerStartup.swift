@@ -24,7 +24,7 @@ struct BrokerStartup {
     private let interruption: StartInterruption
     private let failed: @Sendable (StartupError) -> Void
     private let https: HTTPSecurity
-    private let kerberos: [SaslSettings.Kerberos: KerberosAuthority]
+    private let kerberos: [KerberosAuthority]
     private let descriptorLimit = ProcessSetup.raiseDescriptorLimit()
     private var descriptors: DescriptorShares { DescriptorShares(limit: descriptorLimit, configuration: configuration) }
     private let log = Logger(label: "broker")

@@ -36,7 +36,7 @@ public struct SaslServer: Sendable {
     private let nonce: [UInt8]
     private var state = State.new
 
-    /// - Parameter nonce: random bytes, new for each exchange; a multiple of 3, and at least 18.
+    /// - Parameter nonce: random bytes, new for each exchange; a multiple of 3, and at least 18. Only SCRAM needs any.
     public init(_ mechanism: SaslMechanism, nonce: [UInt8]) {
         self.mechanism = mechanism
         self.nonce = Array(Base64.encode(nonce).utf8)

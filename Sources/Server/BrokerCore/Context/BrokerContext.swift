@@ -34,7 +34,7 @@ package final class BrokerContext: Sendable {
     /// Threads that check passwords, signatures and tickets.
     let logins: BlockingPool
     /// For the listeners with GSSAPI, by their settings.
-    let kerberos: [SaslSettings.Kerberos: KerberosAuthority]
+    let kerberos: [KerberosAuthority]
     /// Threads that validate, decompress and recompress costly batches.
     let batchWorkers: BlockingPool
     /// Threads that compute the assignments of large consumer groups, which may take seconds.
@@ -45,7 +45,7 @@ package final class BrokerContext: Sendable {
         makeEtcdClient: EtcdClientMaker?, makeObjectStore: ObjectStoreMaker?, status: BrokerStatus,
         connectionLimit: Int, partitions: PartitionEnvironment,
         resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool,
-        assignors: BlockingPool, kerberos: [SaslSettings.Kerberos: KerberosAuthority]
+        assignors: BlockingPool, kerberos: [KerberosAuthority]
     ) {
         self.makeEtcdClient = makeEtcdClient
         self.makeObjectStore = makeObjectStore

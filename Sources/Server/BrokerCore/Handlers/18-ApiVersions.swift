@@ -16,7 +16,8 @@ enum ApiVersionsHandler {
         }
         context.session.usage.software =
             context.version >= 3 ? "\(body.clientSoftwareName) \(body.clientSoftwareVersion)" : nil
-        let apis = table(context.shard.dispatch, withOwnApis: body.clientSoftwareName == "martlet")
+        let dispatch = context.shard.dispatch
+        let apis = body.clientSoftwareName == "martlet" ? dispatch.advertisedApis : dispatch.advertisedKafkaApis
         var response = ApiVersionsResponse(apiKeys: apis)
         if context.version >= 3 { addFeatures(of: context.image, to: &response, version: context.version) }
         context.respond(response)
@@ -39,16 +40,9 @@ enum ApiVersionsHandler {
     /// Responds to a request of a version that is not served. The response has version 0, which every client can read,
     /// and names the versions that are served.
     static func refuse(_ head: RequestHead, session: ClientSession, dispatch: DispatchTable) {
-        let apis = table(dispatch, withOwnApis: false).filter { $0.apiKey == ApiKey.apiVersions.rawValue }
+        let apis = dispatch.advertisedKafkaApis.filter { $0.apiKey == ApiKey.apiVersions.rawValue }
         let response = ApiVersionsResponse(errorCode: .unsupportedVersion, apiKeys: apis)
         session.respond(to: Reply(key: .apiVersions, version: 0, correlationID: head.correlationID), with: response)
-    }
-
-    private static func table(_ dispatch: DispatchTable, withOwnApis: Bool) -> [ApiVersionsResponse.ApiVersion] {
-        dispatch.apis.filter { withOwnApis || !$0.key.isOwn }.map { api in
-            ApiVersionsResponse.ApiVersion(
-                apiKey: api.key.rawValue, minVersion: api.advertised.lowerBound, maxVersion: api.advertised.upperBound)
-        }
     }
 
     private static func addFeatures(of image: ClusterImage, to response: inout ApiVersionsResponse, version: Int16) {

@@ -5,6 +5,7 @@ import MartletSASL
 
 /// Checks the Kerberos tickets of a listener's clients, and names their users. It reads the keytab, so no shard may call it.
 package struct KerberosAuthority: Sendable {
+    let settings: SaslSettings.Kerberos
     private let acceptor: KerberosAcceptor
     private let rules: PrincipalToLocalRules
 
@@ -12,6 +13,7 @@ package struct KerberosAuthority: Sendable {
     ///
     /// - Throws: if a rule is malformed, or the keytab has no key for the principal.
     package init(_ settings: SaslSettings.Kerberos) throws(StartupError) {
+        self.settings = settings
         do {
             rules = try PrincipalToLocalRules(settings.principalToLocalRules)
         } catch {
@@ -27,10 +29,10 @@ package struct KerberosAuthority: Sendable {
     /// Makes an authority for each listener with GSSAPI.
     ///
     /// - Throws: the first failure.
-    package static func all(for settings: SaslSettings) throws(StartupError) -> [SaslSettings.Kerberos: Self] {
-        var authorities: [SaslSettings.Kerberos: Self] = [:]
+    package static func all(for settings: SaslSettings) throws(StartupError) -> [Self] {
+        var authorities: [Self] = []
         for kerberos in Set(settings.listeners.values.compactMap(\.realm.kerberos)) {
-            authorities[kerberos] = try KerberosAuthority(kerberos)
+            authorities.append(try KerberosAuthority(kerberos))
         }
         return authorities
     }

@@ -13,8 +13,8 @@ struct LoginAuthority: SaslAuthority, Sendable {
     /// `delegation.token.secret.key`.
     let tokenKey: [UInt8]?
     let signingKeys: JSONWebKeySet
-    /// Nil unless the listener has GSSAPI.
-    let kerberos: KerberosAuthority?
+    /// Those of all listeners. `realm` says which one applies.
+    let kerberosAuthorities: [KerberosAuthority]
     let nowMs: Int64
 
     func salting(for claim: ScramClaim) -> ScramSalting {
@@ -64,7 +64,9 @@ struct LoginAuthority: SaslAuthority, Sendable {
     }
 
     func accept(kerberosToken: [UInt8]) throws(SaslError) -> AcceptedTicket {
-        guard let kerberos else { throw SaslError("Kerberos is not configured") }
+        guard let kerberos = kerberosAuthorities.first(where: { $0.settings == realm.kerberos }) else {
+            throw SaslError("Kerberos is not configured")
+        }
         return try kerberos.accept(kerberosToken)
     }
 }

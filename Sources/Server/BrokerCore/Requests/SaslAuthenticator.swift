@@ -112,7 +112,8 @@ final class SaslAuthenticator: RequestServer {
         let isKnownName = SaslMechanism(rawValue: name) != nil
         attempt.mechanism = isKnownName ? name : "unknown"
         if let mechanism = settings.mechanisms.first(where: { $0.rawValue == name }) {
-            state = .exchanging(SaslServer(mechanism, nonce: .secureRandom(count: 24)), isBare: reply.version == 0)
+            let nonce: [UInt8] = mechanism.scram == nil ? [] : .secureRandom(count: 24)
+            state = .exchanging(SaslServer(mechanism, nonce: nonce), isBare: reply.version == 0)
             session.respond(to: reply, with: response)
         } else {
             response.errorCode = .unsupportedSaslMechanism

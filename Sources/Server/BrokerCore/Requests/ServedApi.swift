@@ -5,7 +5,6 @@ import MartletKafkaProtocol
 package final class ServedApi {
     let key: ApiKey
     let versions: ClosedRange<Int16>
-    let advertised: ClosedRange<Int16>
     let handle: (RequestContext) throws -> Void
     /// Responds to requests of versions that are not served. If nil, the connection is closed instead.
     let refuse: ((RequestHead, ClientSession, DispatchTable) -> Void)?
@@ -17,7 +16,6 @@ package final class ServedApi {
     ) {
         self.key = key
         versions = key.row.versions
-        advertised = key.row.advertisedVersions
         self.handle = handle
         self.refuse = refuse
     }
@@ -28,12 +26,19 @@ package final class ServedApi {
     ) {
         self.init(key) { try handle($0, service) }
     }
+
+    fileprivate var advertised: ApiVersionsResponse.ApiVersion {
+        let versions = key.row.advertisedVersions
+        return .init(apiKey: key.rawValue, minVersion: versions.lowerBound, maxVersion: versions.upperBound)
+    }
 }
 
 /// The served APIs by key, for the dispatch.
 package struct DispatchTable {
-    /// Ordered by key.
-    let apis: [ServedApi]
+    /// The rows of ApiVersions for all APIs, ordered by key.
+    let advertisedApis: [ApiVersionsResponse.ApiVersion]
+    /// The same without the APIs that only Martlet has.
+    let advertisedKafkaApis: [ApiVersionsResponse.ApiVersion]
     private let byKey: [ServedApi?]
 
     init(_ apis: [ServedApi]) {
@@ -44,7 +49,9 @@ package struct DispatchTable {
             byKey[Int(api.key.rawValue)] = api
         }
         self.byKey = byKey
-        self.apis = apis.sorted { $0.key.rawValue < $1.key.rawValue }
+        let ordered = apis.sorted { $0.key.rawValue < $1.key.rawValue }
+        advertisedApis = ordered.map(\.advertised)
+        advertisedKafkaApis = ordered.filter { !$0.key.isOwn }.map(\.advertised)
     }
 
     subscript(key: Int16) -> ServedApi? {

@@ -35,7 +35,8 @@ import Testing
 
     private static func servedKeys(_ server: BrokerServer) throws -> [ApiKey] {
         let keys = try Rendezvous<[ApiKey]>()
-        server.broker.shards[0].post(.call { keys.put($0.context.dispatch.apis.map(\.key)) })
+        server.broker.shards[0].post(
+            .call { keys.put($0.context.dispatch.advertisedApis.compactMap { ApiKey(rawValue: $0.apiKey) }) })
         return keys.wait()
     }
 
