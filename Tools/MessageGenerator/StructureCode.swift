@@ -4,8 +4,6 @@ struct StructureCode {
     /// Whether this is the message itself rather than a part of it.
     let isMessage: Bool
 
-    private var access: String { isMessage ? "public" : "package" }
-
     func properties(into source: inout SourceText) {
         for field in layout.fields { source.line(field.declaration) }
     }
@@ -28,7 +26,7 @@ struct StructureCode {
 
     func decoder(into source: inout SourceText) {
         let signature = "(from cursor: inout ByteCursor, version: Int16) throws(DecodeError)"
-        source.block("\(access) init\(signature)") { source in
+        source.block("public init\(signature)") { source in
             if isMessage { source.line("guard Self.versions.contains(version) else { throw .unsupportedVersion }") }
             compactVariable(into: &source)
             for group in layout.groups {
@@ -68,7 +66,7 @@ struct StructureCode {
 
     func encoder(into source: inout SourceText) {
         let signature = "(into writer: inout ByteWriter, version: Int16) throws(EncodeError)"
-        source.block("\(access) func encode\(signature)") { source in
+        source.block("public func encode\(signature)") { source in
             if isMessage { source.line("guard Self.versions.contains(version) else { throw .unsupportedVersion }") }
             compactVariable(into: &source)
             for group in layout.groups { groupEncoder(group, into: &source) }
@@ -124,6 +122,7 @@ struct StructureCode {
     /// Writes the function that visits the error codes of the structure and of all structures in it.
     func errors(into source: inout SourceText) {
         source.line()
+        let access = isMessage ? "public" : "package"
         source.block("\(access) func forEachError(in version: Int16, _ body: (ErrorCode) -> Void)") { source in
             for field in layout.fields where layout.message.hasErrors([field]) {
                 source.statements([field.visitingErrors], when: layout.condition(field.versions))
@@ -132,7 +131,7 @@ struct StructureCode {
     }
 
     func minimumSize(into source: inout SourceText) {
-        source.line("package static func minimumSize(version: Int16) -> Int { \(layout.minimumSizeExpression) }")
+        source.line("public static func minimumSize(version: Int16) -> Int { \(layout.minimumSizeExpression) }")
     }
 }
 

@@ -1,6 +1,9 @@
 import MartletBytes
 
 /// Fields that generated code reads: arrays, and values that some versions allow to be null.
+///
+/// The functions for arrays are inlinable, so that the compiler specializes them for each type of element. Otherwise each
+/// array, even an empty one, looks up its type at run time, and that takes longer than reading the element around it.
 extension ByteCursor {
     package mutating func nullableString(compact: Bool, nullAllowed: Bool) throws(DecodeError) -> String? {
         let text = try nullableString(compact: compact)
@@ -21,6 +24,7 @@ extension ByteCursor {
         try int8() < 0 ? nil : try Structure(from: &self, version: version)
     }
 
+    @inlinable
     package mutating func nullableArray<Structure: KafkaStructure>(
         compact: Bool, version: Int16, nullAllowed: Bool = true
     ) throws(DecodeError) -> [Structure]? {
@@ -39,6 +43,7 @@ extension ByteCursor {
         return elements
     }
 
+    @inlinable
     package mutating func nullableArray<Element: KafkaElement>(
         compact: Bool, nullAllowed: Bool = true
     ) throws(DecodeError) -> [Element]? {
@@ -57,6 +62,7 @@ extension ByteCursor {
         return elements
     }
 
+    @inlinable
     package mutating func array<Structure: KafkaStructure>(
         compact: Bool, version: Int16
     ) throws(DecodeError) -> [Structure] {
@@ -66,6 +72,7 @@ extension ByteCursor {
         return elements
     }
 
+    @inlinable
     package mutating func array<Element: KafkaElement>(compact: Bool) throws(DecodeError) -> [Element] {
         guard let elements: [Element] = try nullableArray(compact: compact) else { throw .unexpectedNull }
         return elements
@@ -73,5 +80,6 @@ extension ByteCursor {
 
     /// How many of `count` elements take no more memory than there are bytes. A count is only a claim: memory for the
     /// rest is taken when these were read.
-    private func provenCount(of count: Int, stride: Int) -> Int { min(count, remaining / stride + 1) }
+    @inlinable
+    func provenCount(of count: Int, stride: Int) -> Int { min(count, remaining / stride + 1) }
 }

@@ -19,6 +19,7 @@ extension ByteWriter {
         try structure?.encode(into: &self, version: version)
     }
 
+    @inlinable
     package mutating func writeArray(
         _ elements: [some KafkaStructure]?, compact: Bool, version: Int16, nullAllowed: Bool = true
     ) throws(EncodeError) {
@@ -27,6 +28,7 @@ extension ByteWriter {
         for element in elements ?? [] { try element.encode(into: &self, version: version) }
     }
 
+    @inlinable
     package mutating func writeArray(
         _ elements: [some KafkaElement]?, compact: Bool, nullAllowed: Bool = true
     ) throws(EncodeError) {

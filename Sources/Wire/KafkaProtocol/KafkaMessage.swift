@@ -39,7 +39,7 @@ public protocol ThrottledResponse: KafkaResponse {
 }
 
 /// A part of a message that may stand in an array.
-package protocol KafkaStructure: Sendable {
+public protocol KafkaStructure: Sendable {
     init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError)
     func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError)
     /// The fewest bytes that it takes, so that a declared count can be compared with the bytes that are there.
@@ -47,58 +47,58 @@ package protocol KafkaStructure: Sendable {
 }
 
 /// A simple value that may stand in an array.
-package protocol KafkaElement: Sendable {
+public protocol KafkaElement: Sendable {
     static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Self
     func write(into writer: inout ByteWriter, compact: Bool) throws(EncodeError)
     static func minimumSize(compact: Bool) -> Int
 }
 
 extension Int8: KafkaElement {
-    package static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int8 {
+    public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int8 {
         try cursor.int8()
     }
-    package func write(into writer: inout ByteWriter, compact: Bool) { writer.write(self) }
-    package static func minimumSize(compact: Bool) -> Int { 1 }
+    public func write(into writer: inout ByteWriter, compact: Bool) { writer.write(self) }
+    public static func minimumSize(compact: Bool) -> Int { 1 }
 }
 
 extension Int16: KafkaElement {
-    package static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int16 {
+    public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int16 {
         try cursor.int16()
     }
-    package func write(into writer: inout ByteWriter, compact: Bool) { writer.write(self) }
-    package static func minimumSize(compact: Bool) -> Int { 2 }
+    public func write(into writer: inout ByteWriter, compact: Bool) { writer.write(self) }
+    public static func minimumSize(compact: Bool) -> Int { 2 }
 }
 
 extension Int32: KafkaElement {
-    package static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int32 {
+    public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int32 {
         try cursor.int32()
     }
-    package func write(into writer: inout ByteWriter, compact: Bool) { writer.write(self) }
-    package static func minimumSize(compact: Bool) -> Int { 4 }
+    public func write(into writer: inout ByteWriter, compact: Bool) { writer.write(self) }
+    public static func minimumSize(compact: Bool) -> Int { 4 }
 }
 
 extension Int64: KafkaElement {
-    package static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int64 {
+    public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int64 {
         try cursor.int64()
     }
-    package func write(into writer: inout ByteWriter, compact: Bool) { writer.write(self) }
-    package static func minimumSize(compact: Bool) -> Int { 8 }
+    public func write(into writer: inout ByteWriter, compact: Bool) { writer.write(self) }
+    public static func minimumSize(compact: Bool) -> Int { 8 }
 }
 
 extension UUID: KafkaElement {
-    package static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> UUID {
+    public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> UUID {
         try cursor.uuid()
     }
-    package func write(into writer: inout ByteWriter, compact: Bool) { writer.write(self) }
-    package static func minimumSize(compact: Bool) -> Int { 16 }
+    public func write(into writer: inout ByteWriter, compact: Bool) { writer.write(self) }
+    public static func minimumSize(compact: Bool) -> Int { 16 }
 }
 
 extension String: KafkaElement {
-    package static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> String {
+    public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> String {
         try cursor.string(compact: compact)
     }
-    package func write(into writer: inout ByteWriter, compact: Bool) throws(EncodeError) {
+    public func write(into writer: inout ByteWriter, compact: Bool) throws(EncodeError) {
         try writer.write(self, compact: compact)
     }
-    package static func minimumSize(compact: Bool) -> Int { compact ? 1 : 2 }
+    public static func minimumSize(compact: Bool) -> Int { compact ? 1 : 2 }
 }

@@ -46,7 +46,7 @@ public struct NodeEndpoint: Equatable, KafkaStructure {
         self.rack = rack
     }
 
-    package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+    public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         nodeId = try cursor.int32()
         host = try cursor.string(compact: true)
         port = try cursor.int32()
@@ -54,7 +54,7 @@ public struct NodeEndpoint: Equatable, KafkaStructure {
         try cursor.skipTaggedFields()
     }
 
-    package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+    public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         writer.write(nodeId)
         try writer.write(host, compact: true)
         writer.write(port)
@@ -62,7 +62,7 @@ public struct NodeEndpoint: Equatable, KafkaStructure {
         writer.writeUnsignedVarint(0)
     }
 
-    package static func minimumSize(version: Int16) -> Int { 11 }
+    public static func minimumSize(version: Int16) -> Int { 11 }
 }
 
 extension ByteWriter {

@@ -79,7 +79,7 @@ public struct OffsetCommitRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 8
             if version <= 9 { name = try cursor.string(compact: compact) }
             if version >= 10 { topicId = try cursor.uuid() }
@@ -87,7 +87,7 @@ public struct OffsetCommitRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 8
             if version <= 9 { try writer.write(name, compact: compact) }
             if version >= 10 { writer.write(topicId) }
@@ -95,7 +95,7 @@ public struct OffsetCommitRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 10 ? 18 : version >= 8 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 10 ? 18 : version >= 8 ? 3 : 6 }
     }
 
     public struct OffsetCommitRequestPartition: KafkaStructure {
@@ -118,7 +118,7 @@ public struct OffsetCommitRequest: KafkaRequest {
             self.committedMetadata = committedMetadata
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 8
             partitionIndex = try cursor.int32()
             committedOffset = try cursor.int64()
@@ -127,7 +127,7 @@ public struct OffsetCommitRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 8
             writer.write(partitionIndex)
             writer.write(committedOffset)
@@ -136,7 +136,7 @@ public struct OffsetCommitRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 18 : 14 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 18 : 14 }
     }
 }
 
@@ -195,7 +195,7 @@ public struct OffsetCommitResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 8
             if version <= 9 { name = try cursor.string(compact: compact) }
             if version >= 10 { topicId = try cursor.uuid() }
@@ -203,7 +203,7 @@ public struct OffsetCommitResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 8
             if version <= 9 { try writer.write(name, compact: compact) }
             if version >= 10 { writer.write(topicId) }
@@ -211,7 +211,7 @@ public struct OffsetCommitResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 10 ? 18 : version >= 8 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 10 ? 18 : version >= 8 ? 3 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -232,21 +232,21 @@ public struct OffsetCommitResponse: ThrottledResponse {
             self.errorCode = errorCode
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 8
             partitionIndex = try cursor.int32()
             errorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 8
             writer.write(partitionIndex)
             writer.write(errorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 8 ? 7 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 8 ? 7 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -70,21 +70,21 @@ public struct OffsetFetchRequest: KafkaRequest {
             self.partitionIndexes = partitionIndexes
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
             name = try cursor.string(compact: compact)
             partitionIndexes = try cursor.array(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 6
             try writer.write(name, compact: compact)
             try writer.writeArray(partitionIndexes, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 3 : 6 }
     }
 
     public struct OffsetFetchRequestGroup: KafkaStructure {
@@ -107,7 +107,7 @@ public struct OffsetFetchRequest: KafkaRequest {
             self.topics = topics
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             groupId = try cursor.string(compact: true)
             if version >= 9 {
                 memberId = try cursor.nullableString(compact: true)
@@ -117,7 +117,7 @@ public struct OffsetFetchRequest: KafkaRequest {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(groupId, compact: true)
             if version >= 9 {
                 try writer.write(memberId, compact: true)
@@ -127,7 +127,7 @@ public struct OffsetFetchRequest: KafkaRequest {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 9 ? 8 : 3 }
+        public static func minimumSize(version: Int16) -> Int { version >= 9 ? 8 : 3 }
     }
 
     public struct OffsetFetchRequestTopics: KafkaStructure {
@@ -147,21 +147,21 @@ public struct OffsetFetchRequest: KafkaRequest {
             self.partitionIndexes = partitionIndexes
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             if version <= 9 { name = try cursor.string(compact: true) }
             if version >= 10 { topicId = try cursor.uuid() }
             partitionIndexes = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             if version <= 9 { try writer.write(name, compact: true) }
             if version >= 10 { writer.write(topicId) }
             try writer.writeArray(partitionIndexes, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 10 ? 18 : 3 }
+        public static func minimumSize(version: Int16) -> Int { version >= 10 ? 18 : 3 }
     }
 }
 
@@ -233,21 +233,21 @@ public struct OffsetFetchResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
             name = try cursor.string(compact: compact)
             partitions = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 6
             try writer.write(name, compact: compact)
             try writer.writeArray(partitions, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 3 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -277,7 +277,7 @@ public struct OffsetFetchResponse: ThrottledResponse {
             self.errorCode = errorCode
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
             partitionIndex = try cursor.int32()
             committedOffset = try cursor.int64()
@@ -287,7 +287,7 @@ public struct OffsetFetchResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 6
             writer.write(partitionIndex)
             writer.write(committedOffset)
@@ -297,7 +297,7 @@ public struct OffsetFetchResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 5 ? 20 : 16 }
+        public static func minimumSize(version: Int16) -> Int { version >= 5 ? 20 : 16 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -321,21 +321,21 @@ public struct OffsetFetchResponse: ThrottledResponse {
             self.errorCode = errorCode
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             groupId = try cursor.string(compact: true)
             topics = try cursor.array(compact: true, version: version)
             errorCode = ErrorCode(rawValue: try cursor.int16())
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(groupId, compact: true)
             try writer.writeArray(topics, compact: true, version: version)
             writer.write(errorCode.rawValue)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 5 }
+        public static func minimumSize(version: Int16) -> Int { 5 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in topics { row.forEachError(in: version, body) }
@@ -360,21 +360,21 @@ public struct OffsetFetchResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             if version <= 9 { name = try cursor.string(compact: true) }
             if version >= 10 { topicId = try cursor.uuid() }
             partitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             if version <= 9 { try writer.write(name, compact: true) }
             if version >= 10 { writer.write(topicId) }
             try writer.writeArray(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 10 ? 18 : 3 }
+        public static func minimumSize(version: Int16) -> Int { version >= 10 ? 18 : 3 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -404,7 +404,7 @@ public struct OffsetFetchResponse: ThrottledResponse {
             self.errorCode = errorCode
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             committedOffset = try cursor.int64()
             committedLeaderEpoch = try cursor.int32()
@@ -413,7 +413,7 @@ public struct OffsetFetchResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
             writer.write(committedOffset)
             writer.write(committedLeaderEpoch)
@@ -422,7 +422,7 @@ public struct OffsetFetchResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 20 }
+        public static func minimumSize(version: Int16) -> Int { 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

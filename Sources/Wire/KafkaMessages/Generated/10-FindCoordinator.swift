@@ -144,7 +144,7 @@ public struct FindCoordinatorResponse: ThrottledResponse {
             self.errorMessage = errorMessage
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             key = try cursor.string(compact: true)
             nodeId = try cursor.int32()
             host = try cursor.string(compact: true)
@@ -154,7 +154,7 @@ public struct FindCoordinatorResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(key, compact: true)
             writer.write(nodeId)
             try writer.write(host, compact: true)
@@ -164,7 +164,7 @@ public struct FindCoordinatorResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 14 }
+        public static func minimumSize(version: Int16) -> Int { 14 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -67,19 +67,19 @@ public struct ManageMirrorsRequest: KafkaRequest {
             self.valueBytes = valueBytes
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             valueBytes = try cursor.nullableBytes(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.write(valueBytes, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct SourceOffset: KafkaStructure {
@@ -105,7 +105,7 @@ public struct ManageMirrorsRequest: KafkaRequest {
             self.metadata = metadata
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             group = try cursor.string(compact: true)
             topic = try cursor.string(compact: true)
             partition = try cursor.int32()
@@ -114,7 +114,7 @@ public struct ManageMirrorsRequest: KafkaRequest {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(group, compact: true)
             try writer.write(topic, compact: true)
             writer.write(partition)
@@ -123,7 +123,7 @@ public struct ManageMirrorsRequest: KafkaRequest {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 16 }
+        public static func minimumSize(version: Int16) -> Int { 16 }
     }
 }
 
@@ -200,7 +200,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
             self.topics = topics
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             settings = try cursor.array(compact: true, version: version)
             roundAgeMs = try cursor.int64()
@@ -212,7 +212,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.writeArray(settings, compact: true, version: version)
             writer.write(roundAgeMs)
@@ -224,7 +224,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 22 }
+        public static func minimumSize(version: Int16) -> Int { 22 }
     }
 
     public struct MirrorSetting: KafkaStructure {
@@ -241,19 +241,19 @@ public struct ManageMirrorsResponse: KafkaResponse {
             self.valueBytes = valueBytes
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             valueBytes = try cursor.bytes(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.write(valueBytes, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct MirroredTopicStatus: KafkaStructure {
@@ -273,21 +273,21 @@ public struct ManageMirrorsResponse: KafkaResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             sourceName = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.write(sourceName, compact: true)
             try writer.writeArray(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 4 }
+        public static func minimumSize(version: Int16) -> Int { 4 }
     }
 
     public struct MirroredPartitionStatus: KafkaStructure {
@@ -337,7 +337,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
             self.transactions = transactions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             index = try cursor.int32()
             state = try cursor.int8()
             problem = try cursor.nullableString(compact: true)
@@ -354,7 +354,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(index)
             writer.write(state)
             try writer.write(problem, compact: true)
@@ -371,7 +371,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 73 }
+        public static func minimumSize(version: Int16) -> Int { 73 }
     }
 
     public struct MirrorGap: KafkaStructure {
@@ -388,19 +388,19 @@ public struct ManageMirrorsResponse: KafkaResponse {
             self.end = end
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             self.start = try cursor.int64()
             end = try cursor.int64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(self.start)
             writer.write(end)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 17 }
+        public static func minimumSize(version: Int16) -> Int { 17 }
     }
 
     public struct UnfinishedTransaction: KafkaStructure {
@@ -420,20 +420,20 @@ public struct ManageMirrorsResponse: KafkaResponse {
             self.firstOffset = firstOffset
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             producerId = try cursor.int64()
             producerEpoch = try cursor.int16()
             firstOffset = try cursor.int64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(producerId)
             writer.write(producerEpoch)
             writer.write(firstOffset)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 19 }
+        public static func minimumSize(version: Int16) -> Int { 19 }
     }
 }

@@ -116,21 +116,21 @@ public struct DescribeUsageResponse: ThrottledResponse {
             self.bytesOut = bytesOut
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             recordsIn = try cursor.float64()
             bytesIn = try cursor.float64()
             bytesOut = try cursor.float64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(recordsIn)
             writer.write(bytesIn)
             writer.write(bytesOut)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 25 }
+        public static func minimumSize(version: Int16) -> Int { 25 }
     }
 
     public struct TopicUsage: KafkaStructure {
@@ -186,7 +186,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             self.restorePointAgeMs = restorePointAgeMs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             topicId = try cursor.uuid()
             isInternal = try cursor.bool()
@@ -210,7 +210,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(topicId)
             writer.write(isInternal)
@@ -234,7 +234,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 93 }
+        public static func minimumSize(version: Int16) -> Int { 93 }
     }
 
     public struct PartitionUsage: KafkaStructure {
@@ -263,7 +263,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             self.localStartOffset = localStartOffset
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             size = try cursor.int64()
             startOffset = try cursor.int64()
@@ -278,7 +278,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
             writer.write(size)
             writer.write(startOffset)
@@ -298,7 +298,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 29 }
+        public static func minimumSize(version: Int16) -> Int { 29 }
     }
 
     public struct ConnectedClient: KafkaStructure {
@@ -372,7 +372,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             self.telemetryDueMs = telemetryDueMs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             clientId = try cursor.string(compact: true)
             software = try cursor.nullableString(compact: true)
             principal = try cursor.string(compact: true)
@@ -402,7 +402,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(clientId, compact: true)
             try writer.write(software, compact: true)
             try writer.write(principal, compact: true)
@@ -467,7 +467,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 67 }
+        public static func minimumSize(version: Int16) -> Int { 67 }
     }
 
     public struct RateSample: KafkaStructure {
@@ -484,19 +484,19 @@ public struct DescribeUsageResponse: ThrottledResponse {
             self.rates = rates
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             timeMs = try cursor.int64()
             rates = try Rates(from: &cursor, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(timeMs)
             try rates.encode(into: &writer, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 34 }
+        public static func minimumSize(version: Int16) -> Int { 34 }
     }
 
     public struct DiskUsage: KafkaStructure {
@@ -522,7 +522,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             self.usableBytes = usableBytes
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             path = try cursor.string(compact: true)
             isFailed = try cursor.bool()
             size = try cursor.int64()
@@ -531,7 +531,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(path, compact: true)
             writer.write(isFailed)
             writer.write(size)
@@ -540,6 +540,6 @@ public struct DescribeUsageResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 27 }
+        public static func minimumSize(version: Int16) -> Int { 27 }
     }
 }

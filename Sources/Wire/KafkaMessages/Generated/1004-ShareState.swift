@@ -56,7 +56,7 @@ public struct ShareStateRequest: KafkaRequest {
             self.payload = payload
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             kind = try cursor.int8()
             groupId = try cursor.string(compact: true)
             topicId = try cursor.uuid()
@@ -65,7 +65,7 @@ public struct ShareStateRequest: KafkaRequest {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(kind)
             try writer.write(groupId, compact: true)
             writer.write(topicId)
@@ -74,7 +74,7 @@ public struct ShareStateRequest: KafkaRequest {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 24 }
+        public static func minimumSize(version: Int16) -> Int { 24 }
     }
 }
 
@@ -141,7 +141,7 @@ public struct ShareStateResponse: KafkaResponse {
             self.deliveryProblem = deliveryProblem
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             errorCode = ErrorCode(rawValue: try cursor.int16())
             payload = try cursor.bytes(compact: true)
             logStartOffset = try cursor.int64()
@@ -158,7 +158,7 @@ public struct ShareStateResponse: KafkaResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(errorCode.rawValue)
             try writer.write(payload, compact: true)
             writer.write(logStartOffset)
@@ -180,7 +180,7 @@ public struct ShareStateResponse: KafkaResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 22 }
+        public static func minimumSize(version: Int16) -> Int { 22 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -210,7 +210,7 @@ public struct ShareStateResponse: KafkaResponse {
             self.remainingMs = remainingMs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)
             firstOffset = try cursor.int64()
             lastOffset = try cursor.int64()
@@ -224,7 +224,7 @@ public struct ShareStateResponse: KafkaResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(memberId, compact: true)
             writer.write(firstOffset)
             writer.write(lastOffset)
@@ -243,6 +243,6 @@ public struct ShareStateResponse: KafkaResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 }

@@ -118,7 +118,7 @@ public struct BackupRoundResponse: KafkaResponse {
             self.endOffset = endOffset
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             partition = try cursor.int32()
             leaderEpoch = try cursor.int32()
@@ -127,7 +127,7 @@ public struct BackupRoundResponse: KafkaResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             writer.write(partition)
             writer.write(leaderEpoch)
@@ -136,6 +136,6 @@ public struct BackupRoundResponse: KafkaResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 41 }
+        public static func minimumSize(version: Int16) -> Int { 41 }
     }
 }

@@ -85,19 +85,19 @@ public struct DescribeLoadResponse: KafkaResponse {
             self.usableBytes = usableBytes
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             totalBytes = try cursor.int64()
             usableBytes = try cursor.int64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(totalBytes)
             writer.write(usableBytes)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 17 }
+        public static func minimumSize(version: Int16) -> Int { 17 }
     }
 
     public struct TopicLoad: KafkaStructure {
@@ -114,19 +114,19 @@ public struct DescribeLoadResponse: KafkaResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             partitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             try writer.writeArray(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 
     public struct PartitionLoad: KafkaStructure {
@@ -149,7 +149,7 @@ public struct DescribeLoadResponse: KafkaResponse {
             self.traffic = traffic
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             directory = try cursor.int32()
             size = try cursor.int64()
@@ -157,7 +157,7 @@ public struct DescribeLoadResponse: KafkaResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
             writer.write(directory)
             writer.write(size)
@@ -165,6 +165,6 @@ public struct DescribeLoadResponse: KafkaResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 25 }
+        public static func minimumSize(version: Int16) -> Int { 25 }
     }
 }

@@ -115,7 +115,7 @@ public struct DescribeBalancerResponse: KafkaResponse {
             self.isRepair = isRepair
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topic = try cursor.string(compact: true)
             partition = try cursor.int32()
             replicas = try cursor.array(compact: true)
@@ -126,7 +126,7 @@ public struct DescribeBalancerResponse: KafkaResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topic, compact: true)
             writer.write(partition)
             try writer.writeArray(replicas, compact: true)
@@ -137,6 +137,6 @@ public struct DescribeBalancerResponse: KafkaResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 }

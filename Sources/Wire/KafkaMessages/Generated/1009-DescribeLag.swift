@@ -55,21 +55,21 @@ public struct DescribeLagRequest: KafkaRequest {
             self.offset = offset
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topic = try cursor.string(compact: true)
             partition = try cursor.int32()
             offset = try cursor.int64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topic, compact: true)
             writer.write(partition)
             writer.write(offset)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 14 }
+        public static func minimumSize(version: Int16) -> Int { 14 }
     }
 }
 
@@ -139,7 +139,7 @@ public struct DescribeLagResponse: KafkaResponse {
             self.episodes = episodes
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             errorCode = ErrorCode(rawValue: try cursor.int16())
             startTimeMs = try cursor.int64()
             intervalMs = try cursor.int64()
@@ -148,7 +148,7 @@ public struct DescribeLagResponse: KafkaResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(errorCode.rawValue)
             writer.write(startTimeMs)
             writer.write(intervalMs)
@@ -157,7 +157,7 @@ public struct DescribeLagResponse: KafkaResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 21 }
+        public static func minimumSize(version: Int16) -> Int { 21 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -187,7 +187,7 @@ public struct DescribeLagResponse: KafkaResponse {
             self.endedByMs = endedByMs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             beganAfterMs = try cursor.int64()
             beganByMs = try cursor.int64()
             peakTimeMs = try cursor.int64()
@@ -196,7 +196,7 @@ public struct DescribeLagResponse: KafkaResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(beganAfterMs)
             writer.write(beganByMs)
             writer.write(peakTimeMs)
@@ -205,7 +205,7 @@ public struct DescribeLagResponse: KafkaResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 41 }
+        public static func minimumSize(version: Int16) -> Int { 41 }
     }
 
     public struct LogPosition: KafkaStructure {
@@ -225,21 +225,21 @@ public struct DescribeLagResponse: KafkaResponse {
             self.timestamp = timestamp
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             errorCode = ErrorCode(rawValue: try cursor.int16())
             highWatermark = try cursor.int64()
             timestamp = try cursor.int64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(errorCode.rawValue)
             writer.write(highWatermark)
             writer.write(timestamp)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 19 }
+        public static func minimumSize(version: Int16) -> Int { 19 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -118,7 +118,7 @@ public struct DescribeClientTelemetryResponse: ThrottledResponse {
             self.figures = figures
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             instanceId = try cursor.uuid()
             software = try cursor.string(compact: true)
             host = try cursor.string(compact: true)
@@ -129,7 +129,7 @@ public struct DescribeClientTelemetryResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(instanceId)
             try writer.write(software, compact: true)
             try writer.write(host, compact: true)
@@ -140,7 +140,7 @@ public struct DescribeClientTelemetryResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 30 }
+        public static func minimumSize(version: Int16) -> Int { 30 }
     }
 
     public struct ReportedFigure: KafkaStructure {
@@ -157,18 +157,18 @@ public struct DescribeClientTelemetryResponse: ThrottledResponse {
             self.value = value
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             value = try cursor.float64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(value)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 10 }
+        public static func minimumSize(version: Int16) -> Int { 10 }
     }
 }

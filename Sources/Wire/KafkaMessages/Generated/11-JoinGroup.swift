@@ -86,21 +86,21 @@ public struct JoinGroupRequest: KafkaRequest {
             self.metadata = metadata
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
             name = try cursor.string(compact: compact)
             metadata = try cursor.bytes(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 6
             try writer.write(name, compact: compact)
             try writer.write(metadata, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 3 : 6 }
     }
 }
 
@@ -194,7 +194,7 @@ public struct JoinGroupResponse: ThrottledResponse {
             self.metadata = metadata
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
             memberId = try cursor.string(compact: compact)
             if version >= 5 { groupInstanceId = try cursor.nullableString(compact: compact) }
@@ -202,7 +202,7 @@ public struct JoinGroupResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 6
             try writer.write(memberId, compact: compact)
             if version >= 5 { try writer.write(groupInstanceId, compact: compact) }
@@ -210,6 +210,6 @@ public struct JoinGroupResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 4 : version >= 5 ? 8 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 4 : version >= 5 ? 8 : 6 }
     }
 }

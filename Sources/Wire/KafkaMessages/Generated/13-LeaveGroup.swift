@@ -66,7 +66,7 @@ public struct LeaveGroupRequest: KafkaRequest {
             self.reason = reason
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             memberId = try cursor.string(compact: compact)
             groupInstanceId = try cursor.nullableString(compact: compact)
@@ -74,7 +74,7 @@ public struct LeaveGroupRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             try writer.write(memberId, compact: compact)
             try writer.write(groupInstanceId, compact: compact)
@@ -82,7 +82,7 @@ public struct LeaveGroupRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 5 ? 4 : version >= 4 ? 3 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 5 ? 4 : version >= 4 ? 3 : 4 }
     }
 }
 
@@ -149,7 +149,7 @@ public struct LeaveGroupResponse: ThrottledResponse {
             self.errorCode = errorCode
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             memberId = try cursor.string(compact: compact)
             groupInstanceId = try cursor.nullableString(compact: compact)
@@ -157,7 +157,7 @@ public struct LeaveGroupResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             try writer.write(memberId, compact: compact)
             try writer.write(groupInstanceId, compact: compact)
@@ -165,7 +165,7 @@ public struct LeaveGroupResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 5 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 5 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

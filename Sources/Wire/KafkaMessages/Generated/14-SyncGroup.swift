@@ -85,21 +85,21 @@ public struct SyncGroupRequest: KafkaRequest {
             self.assignment = assignment
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             memberId = try cursor.string(compact: compact)
             assignment = try cursor.bytes(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             try writer.write(memberId, compact: compact)
             try writer.write(assignment, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 3 : 6 }
     }
 }
 

@@ -144,7 +144,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             self.awaitedUntil = awaitedUntil
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
             errorCode = ErrorCode(rawValue: try cursor.int16())
             if version >= 6 { errorMessage = try cursor.nullableString(compact: compact) }
@@ -168,7 +168,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 5
             writer.write(errorCode.rawValue)
             if version >= 6 {
@@ -211,7 +211,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 13 : version >= 5 ? 12 : version >= 3 ? 18 : 14 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 13 : version >= 5 ? 12 : version >= 3 ? 18 : 14 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -244,7 +244,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             self.memberAssignment = memberAssignment
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
             memberId = try cursor.string(compact: compact)
             if version >= 4 { groupInstanceId = try cursor.nullableString(compact: compact) }
@@ -255,7 +255,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 5
             try writer.write(memberId, compact: compact)
             if version >= 4 { try writer.write(groupInstanceId, compact: compact) }
@@ -266,7 +266,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 5 ? 7 : version >= 4 ? 16 : 14 }
+        public static func minimumSize(version: Int16) -> Int { version >= 5 ? 7 : version >= 4 ? 16 : 14 }
     }
 
     public struct GroupEvent: KafkaStructure {
@@ -307,7 +307,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             self.firstTime = firstTime
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             time = try cursor.int64()
             generation = try cursor.int32()
             kind = try cursor.string(compact: true)
@@ -326,7 +326,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(time)
             writer.write(generation)
             try writer.write(kind, compact: true)
@@ -365,7 +365,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 16 }
+        public static func minimumSize(version: Int16) -> Int { 16 }
     }
 
     public struct AwaitedMember: KafkaStructure {
@@ -403,7 +403,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             self.sessionEnd = sessionEnd
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)
             instanceId = try cursor.nullableString(compact: true)
             clientId = try cursor.string(compact: true)
@@ -416,7 +416,7 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(memberId, compact: true)
             try writer.write(instanceId, compact: true)
             try writer.write(clientId, compact: true)
@@ -429,6 +429,6 @@ public struct DescribeGroupsResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 38 }
+        public static func minimumSize(version: Int16) -> Int { 38 }
     }
 }

@@ -108,7 +108,7 @@ public struct ListGroupsResponse: ThrottledResponse {
             self.groupType = groupType
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             groupId = try cursor.string(compact: compact)
             protocolType = try cursor.string(compact: compact)
@@ -117,7 +117,7 @@ public struct ListGroupsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             try writer.write(groupId, compact: compact)
             try writer.write(protocolType, compact: compact)
@@ -126,6 +126,6 @@ public struct ListGroupsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 5 ? 5 : version >= 4 ? 4 : version >= 3 ? 3 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 5 ? 5 : version >= 4 ? 4 : version >= 3 ? 3 : 4 }
     }
 }

@@ -68,7 +68,7 @@ public struct CreateTopicsRequest: KafkaRequest {
             self.configs = configs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
             name = try cursor.string(compact: compact)
             numPartitions = try cursor.int32()
@@ -78,7 +78,7 @@ public struct CreateTopicsRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 5
             try writer.write(name, compact: compact)
             writer.write(numPartitions)
@@ -88,7 +88,7 @@ public struct CreateTopicsRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 5 ? 10 : 16 }
+        public static func minimumSize(version: Int16) -> Int { version >= 5 ? 10 : 16 }
     }
 
     public struct CreatableReplicaAssignment: KafkaStructure {
@@ -105,21 +105,21 @@ public struct CreateTopicsRequest: KafkaRequest {
             self.brokerIds = brokerIds
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
             partitionIndex = try cursor.int32()
             brokerIds = try cursor.array(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 5
             writer.write(partitionIndex)
             try writer.writeArray(brokerIds, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 5 ? 6 : 8 }
+        public static func minimumSize(version: Int16) -> Int { version >= 5 ? 6 : 8 }
     }
 
     public struct CreatableTopicConfig: KafkaStructure {
@@ -136,21 +136,21 @@ public struct CreateTopicsRequest: KafkaRequest {
             self.value = value
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
             name = try cursor.string(compact: compact)
             value = try cursor.nullableString(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 5
             try writer.write(name, compact: compact)
             try writer.write(value, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 5 ? 3 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 5 ? 3 : 4 }
     }
 }
 
@@ -224,7 +224,7 @@ public struct CreateTopicsResponse: ThrottledResponse {
             self.configs = configs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 5
             name = try cursor.string(compact: compact)
             if version >= 7 { topicId = try cursor.uuid() }
@@ -246,7 +246,7 @@ public struct CreateTopicsResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 5
             try writer.write(name, compact: compact)
             if version >= 7 { writer.write(topicId) }
@@ -268,7 +268,7 @@ public struct CreateTopicsResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 7 ? 28 : version >= 5 ? 12 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 7 ? 28 : version >= 5 ? 12 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -298,7 +298,7 @@ public struct CreateTopicsResponse: ThrottledResponse {
             self.isSensitive = isSensitive
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             value = try cursor.nullableString(compact: true)
             readOnly = try cursor.bool()
@@ -307,7 +307,7 @@ public struct CreateTopicsResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.write(value, compact: true)
             writer.write(readOnly)
@@ -316,6 +316,6 @@ public struct CreateTopicsResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 }

@@ -61,19 +61,19 @@ public struct DeleteTopicsRequest: KafkaRequest {
             self.topicId = topicId
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.nullableString(compact: true)
             topicId = try cursor.uuid()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(topicId)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 }
 
@@ -135,7 +135,7 @@ public struct DeleteTopicsResponse: ThrottledResponse {
             self.errorMessage = errorMessage
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             name = try cursor.nullableString(compact: compact, nullAllowed: version >= 6)
             if version >= 6 { topicId = try cursor.uuid() }
@@ -144,7 +144,7 @@ public struct DeleteTopicsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             try writer.write(name, compact: compact, nullAllowed: version >= 6)
             if version >= 6 { writer.write(topicId) }
@@ -153,7 +153,7 @@ public struct DeleteTopicsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 21 : version >= 5 ? 5 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 21 : version >= 5 ? 5 : 4 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -54,21 +54,21 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             topic = try cursor.string(compact: compact)
             partitions = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             try writer.write(topic, compact: compact)
             try writer.writeArray(partitions, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 3 : 6 }
     }
 
     public struct OffsetForLeaderPartition: KafkaStructure {
@@ -88,7 +88,7 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
             self.leaderEpoch = leaderEpoch
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             partition = try cursor.int32()
             currentLeaderEpoch = try cursor.int32()
@@ -96,7 +96,7 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             writer.write(partition)
             writer.write(currentLeaderEpoch)
@@ -104,7 +104,7 @@ public struct OffsetForLeaderEpochRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 13 : 12 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 13 : 12 }
     }
 }
 
@@ -160,21 +160,21 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             topic = try cursor.string(compact: compact)
             partitions = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             try writer.write(topic, compact: compact)
             try writer.writeArray(partitions, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 3 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -201,7 +201,7 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse {
             self.endOffset = endOffset
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             errorCode = ErrorCode(rawValue: try cursor.int16())
             partition = try cursor.int32()
@@ -210,7 +210,7 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             writer.write(errorCode.rawValue)
             writer.write(partition)
@@ -219,7 +219,7 @@ public struct OffsetForLeaderEpochResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 19 : 18 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 19 : 18 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

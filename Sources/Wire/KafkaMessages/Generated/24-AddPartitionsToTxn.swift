@@ -75,21 +75,21 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             name = try cursor.string(compact: compact)
             partitions = try cursor.array(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             try writer.write(name, compact: compact)
             try writer.writeArray(partitions, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 3 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 3 ? 3 : 6 }
     }
 
     public struct AddPartitionsToTxnTransaction: KafkaStructure {
@@ -115,7 +115,7 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
             self.topics = topics
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             transactionalId = try cursor.string(compact: true)
             producerId = try cursor.int64()
             producerEpoch = try cursor.int16()
@@ -124,7 +124,7 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(transactionalId, compact: true)
             writer.write(producerId)
             writer.write(producerEpoch)
@@ -133,7 +133,7 @@ public struct AddPartitionsToTxnRequest: KafkaRequest {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 14 }
+        public static func minimumSize(version: Int16) -> Int { 14 }
     }
 }
 
@@ -207,21 +207,21 @@ public struct AddPartitionsToTxnResponse: ThrottledResponse {
             self.partitionErrorCode = partitionErrorCode
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             partitionIndex = try cursor.int32()
             partitionErrorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             writer.write(partitionIndex)
             writer.write(partitionErrorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 3 ? 7 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 3 ? 7 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(partitionErrorCode)
@@ -242,21 +242,21 @@ public struct AddPartitionsToTxnResponse: ThrottledResponse {
             self.resultsByPartition = resultsByPartition
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             name = try cursor.string(compact: compact)
             resultsByPartition = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             try writer.write(name, compact: compact)
             try writer.writeArray(resultsByPartition, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 3 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 3 ? 3 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in resultsByPartition { row.forEachError(in: version, body) }
@@ -277,19 +277,19 @@ public struct AddPartitionsToTxnResponse: ThrottledResponse {
             self.topicResults = topicResults
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             transactionalId = try cursor.string(compact: true)
             topicResults = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(transactionalId, compact: true)
             try writer.writeArray(topicResults, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in topicResults { row.forEachError(in: version, body) }

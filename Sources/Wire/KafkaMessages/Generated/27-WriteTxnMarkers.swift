@@ -62,7 +62,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             self.decisionOffset = decisionOffset
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             producerId = try cursor.int64()
             producerEpoch = try cursor.int16()
             transactionResult = try cursor.bool()
@@ -78,7 +78,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(producerId)
             writer.write(producerEpoch)
             writer.write(transactionResult)
@@ -94,7 +94,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 18 : 17 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 18 : 17 }
     }
 
     public struct WritableTxnMarkerTopic: KafkaStructure {
@@ -114,7 +114,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             self.leaderEpochs = leaderEpochs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             partitionIndexes = try cursor.array(compact: true)
             try cursor.taggedFields { (tag, field) throws(DecodeError) in
@@ -126,7 +126,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.writeArray(partitionIndexes, compact: true)
             let hasLeaderEpochs = !leaderEpochs.isEmpty
@@ -138,7 +138,7 @@ public struct WriteTxnMarkersRequest: KafkaRequest {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 }
 
@@ -187,19 +187,19 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
             self.topics = topics
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             producerId = try cursor.int64()
             topics = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(producerId)
             try writer.writeArray(topics, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 10 }
+        public static func minimumSize(version: Int16) -> Int { 10 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in topics { row.forEachError(in: version, body) }
@@ -220,19 +220,19 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.writeArray(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -253,19 +253,19 @@ public struct WriteTxnMarkersResponse: KafkaResponse {
             self.errorCode = errorCode
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             errorCode = ErrorCode(rawValue: try cursor.int16())
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
             writer.write(errorCode.rawValue)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 7 }
+        public static func minimumSize(version: Int16) -> Int { 7 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

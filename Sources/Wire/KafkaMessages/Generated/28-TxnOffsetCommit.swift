@@ -91,7 +91,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             if version <= 5 { name = try cursor.string(compact: compact) }
             if version >= 6 { topicId = try cursor.uuid() }
@@ -99,7 +99,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             if version <= 5 { try writer.write(name, compact: compact) }
             if version >= 6 { writer.write(topicId) }
@@ -107,7 +107,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 18 : version >= 3 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 18 : version >= 3 ? 3 : 6 }
     }
 
     public struct TxnOffsetCommitRequestPartition: KafkaStructure {
@@ -130,7 +130,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
             self.committedMetadata = committedMetadata
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             partitionIndex = try cursor.int32()
             committedOffset = try cursor.int64()
@@ -139,7 +139,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             writer.write(partitionIndex)
             writer.write(committedOffset)
@@ -148,7 +148,7 @@ public struct TxnOffsetCommitRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 18 : 14 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 18 : 14 }
     }
 }
 
@@ -207,7 +207,7 @@ public struct TxnOffsetCommitResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             if version <= 5 { name = try cursor.string(compact: compact) }
             if version >= 6 { topicId = try cursor.uuid() }
@@ -215,7 +215,7 @@ public struct TxnOffsetCommitResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             if version <= 5 { try writer.write(name, compact: compact) }
             if version >= 6 { writer.write(topicId) }
@@ -223,7 +223,7 @@ public struct TxnOffsetCommitResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 18 : version >= 3 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 18 : version >= 3 ? 3 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -244,21 +244,21 @@ public struct TxnOffsetCommitResponse: ThrottledResponse {
             self.errorCode = errorCode
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             partitionIndex = try cursor.int32()
             errorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             writer.write(partitionIndex)
             writer.write(errorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 3 ? 7 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 3 ? 7 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -163,7 +163,7 @@ public struct DescribeAclsResponse: ThrottledResponse {
             self.acls = acls
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             resourceType = try cursor.int8()
             resourceName = try cursor.string(compact: compact)
@@ -172,7 +172,7 @@ public struct DescribeAclsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(resourceType)
             try writer.write(resourceName, compact: compact)
@@ -181,7 +181,7 @@ public struct DescribeAclsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 8 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 8 }
     }
 
     public struct AclDescription: KafkaStructure {
@@ -207,7 +207,7 @@ public struct DescribeAclsResponse: ThrottledResponse {
             self.origins = origins
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             principal = try cursor.string(compact: compact)
             host = try cursor.string(compact: compact)
@@ -224,7 +224,7 @@ public struct DescribeAclsResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(principal, compact: compact)
             try writer.write(host, compact: compact)
@@ -241,6 +241,6 @@ public struct DescribeAclsResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 6 }
     }
 }

@@ -64,7 +64,7 @@ public struct DeleteAclsRequest: KafkaRequest {
             self.permissionType = permissionType
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             resourceTypeFilter = try cursor.int8()
             resourceNameFilter = try cursor.nullableString(compact: compact)
@@ -76,7 +76,7 @@ public struct DeleteAclsRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(resourceTypeFilter)
             try writer.write(resourceNameFilter, compact: compact)
@@ -88,7 +88,7 @@ public struct DeleteAclsRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 8 : 10 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 8 : 10 }
     }
 }
 
@@ -147,7 +147,7 @@ public struct DeleteAclsResponse: ThrottledResponse {
             self.matchingAcls = matchingAcls
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
@@ -155,7 +155,7 @@ public struct DeleteAclsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
@@ -163,7 +163,7 @@ public struct DeleteAclsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 8 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -206,7 +206,7 @@ public struct DeleteAclsResponse: ThrottledResponse {
             self.permissionType = permissionType
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
@@ -220,7 +220,7 @@ public struct DeleteAclsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
@@ -234,7 +234,7 @@ public struct DeleteAclsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 11 : 14 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 11 : 14 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -62,7 +62,7 @@ public struct DescribeConfigsRequest: KafkaRequest {
             self.configurationKeys = configurationKeys
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             resourceType = try cursor.int8()
             resourceName = try cursor.string(compact: compact)
@@ -70,7 +70,7 @@ public struct DescribeConfigsRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             writer.write(resourceType)
             try writer.write(resourceName, compact: compact)
@@ -78,7 +78,7 @@ public struct DescribeConfigsRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 4 : 7 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 4 : 7 }
     }
 }
 
@@ -143,7 +143,7 @@ public struct DescribeConfigsResponse: ThrottledResponse {
             self.configs = configs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
@@ -153,7 +153,7 @@ public struct DescribeConfigsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
@@ -163,7 +163,7 @@ public struct DescribeConfigsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 7 : 11 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 7 : 11 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -202,7 +202,7 @@ public struct DescribeConfigsResponse: ThrottledResponse {
             self.documentation = documentation
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             name = try cursor.string(compact: compact)
             value = try cursor.nullableString(compact: compact)
@@ -217,7 +217,7 @@ public struct DescribeConfigsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             try writer.write(name, compact: compact)
             try writer.write(value, compact: compact)
@@ -232,7 +232,7 @@ public struct DescribeConfigsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 9 : version >= 3 ? 14 : 11 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 9 : version >= 3 ? 14 : 11 }
     }
 
     public struct DescribeConfigsSynonym: KafkaStructure {
@@ -252,7 +252,7 @@ public struct DescribeConfigsResponse: ThrottledResponse {
             self.source = source
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             name = try cursor.string(compact: compact)
             value = try cursor.nullableString(compact: compact)
@@ -260,7 +260,7 @@ public struct DescribeConfigsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             try writer.write(name, compact: compact)
             try writer.write(value, compact: compact)
@@ -268,6 +268,6 @@ public struct DescribeConfigsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 4 : 5 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 4 : 5 }
     }
 }

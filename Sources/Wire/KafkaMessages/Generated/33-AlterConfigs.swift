@@ -57,7 +57,7 @@ public struct AlterConfigsRequest: KafkaRequest {
             self.configs = configs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             resourceType = try cursor.int8()
             resourceName = try cursor.string(compact: compact)
@@ -65,7 +65,7 @@ public struct AlterConfigsRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(resourceType)
             try writer.write(resourceName, compact: compact)
@@ -73,7 +73,7 @@ public struct AlterConfigsRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 4 : 7 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 4 : 7 }
     }
 
     public struct AlterableConfig: KafkaStructure {
@@ -90,21 +90,21 @@ public struct AlterConfigsRequest: KafkaRequest {
             self.value = value
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             name = try cursor.string(compact: compact)
             value = try cursor.nullableString(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(name, compact: compact)
             try writer.write(value, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 4 }
     }
 }
 
@@ -166,7 +166,7 @@ public struct AlterConfigsResponse: ThrottledResponse {
             self.resourceName = resourceName
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
@@ -175,7 +175,7 @@ public struct AlterConfigsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
@@ -184,7 +184,7 @@ public struct AlterConfigsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 6 : 7 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 6 : 7 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -49,21 +49,21 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest {
             self.topics = topics
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             path = try cursor.string(compact: compact)
             topics = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(path, compact: compact)
             try writer.writeArray(topics, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 6 }
     }
 
     public struct AlterReplicaLogDirTopic: KafkaStructure {
@@ -80,21 +80,21 @@ public struct AlterReplicaLogDirsRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             name = try cursor.string(compact: compact)
             partitions = try cursor.array(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(name, compact: compact)
             try writer.writeArray(partitions, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 6 }
     }
 }
 
@@ -150,21 +150,21 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             topicName = try cursor.string(compact: compact)
             partitions = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(topicName, compact: compact)
             try writer.writeArray(partitions, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -185,21 +185,21 @@ public struct AlterReplicaLogDirsResponse: ThrottledResponse {
             self.errorCode = errorCode
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             partitionIndex = try cursor.int32()
             errorCode = ErrorCode(rawValue: try cursor.int16())
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(partitionIndex)
             writer.write(errorCode.rawValue)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 7 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 7 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -49,21 +49,21 @@ public struct DescribeLogDirsRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             topic = try cursor.string(compact: compact)
             partitions = try cursor.array(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(topic, compact: compact)
             try writer.writeArray(partitions, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 6 }
     }
 }
 
@@ -137,7 +137,7 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
             self.isCordoned = isCordoned
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             errorCode = ErrorCode(rawValue: try cursor.int16())
             logDir = try cursor.string(compact: compact)
@@ -150,7 +150,7 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(errorCode.rawValue)
             try writer.write(logDir, compact: compact)
@@ -163,7 +163,7 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 5 ? 22 : version >= 4 ? 21 : version >= 2 ? 5 : 8 }
+        public static func minimumSize(version: Int16) -> Int { version >= 5 ? 22 : version >= 4 ? 21 : version >= 2 ? 5 : 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -184,21 +184,21 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             name = try cursor.string(compact: compact)
             partitions = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(name, compact: compact)
             try writer.writeArray(partitions, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 6 }
     }
 
     public struct DescribeLogDirsPartition: KafkaStructure {
@@ -227,7 +227,7 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
             self.isUncleanable = isUncleanable
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             partitionIndex = try cursor.int32()
             partitionSize = try cursor.int64()
@@ -245,7 +245,7 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             writer.write(partitionIndex)
             writer.write(partitionSize)
@@ -268,7 +268,7 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 22 : 21 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 22 : 21 }
     }
 
     public struct OffsetRange: KafkaStructure {
@@ -285,18 +285,18 @@ public struct DescribeLogDirsResponse: ThrottledResponse {
             self.last = last
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             first = try cursor.int64()
             last = try cursor.int64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(first)
             writer.write(last)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 17 }
+        public static func minimumSize(version: Int16) -> Int { 17 }
     }
 }

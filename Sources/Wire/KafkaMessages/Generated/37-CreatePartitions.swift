@@ -62,7 +62,7 @@ public struct CreatePartitionsRequest: KafkaRequest {
             self.assignments = assignments
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             name = try cursor.string(compact: compact)
             count = try cursor.int32()
@@ -70,7 +70,7 @@ public struct CreatePartitionsRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(name, compact: compact)
             writer.write(count)
@@ -78,7 +78,7 @@ public struct CreatePartitionsRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 7 : 10 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 7 : 10 }
     }
 
     public struct CreatePartitionsAssignment: KafkaStructure {
@@ -92,19 +92,19 @@ public struct CreatePartitionsRequest: KafkaRequest {
             self.brokerIds = brokerIds
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             brokerIds = try cursor.array(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.writeArray(brokerIds, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 2 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 2 : 4 }
     }
 }
 
@@ -163,7 +163,7 @@ public struct CreatePartitionsResponse: ThrottledResponse {
             self.errorMessage = errorMessage
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             name = try cursor.string(compact: compact)
             errorCode = ErrorCode(rawValue: try cursor.int16())
@@ -171,7 +171,7 @@ public struct CreatePartitionsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(name, compact: compact)
             writer.write(errorCode.rawValue)
@@ -179,7 +179,7 @@ public struct CreatePartitionsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 5 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

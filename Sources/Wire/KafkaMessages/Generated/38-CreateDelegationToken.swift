@@ -68,21 +68,21 @@ public struct CreateDelegationTokenRequest: KafkaRequest {
             self.principalName = principalName
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             principalType = try cursor.string(compact: compact)
             principalName = try cursor.string(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(principalType, compact: compact)
             try writer.write(principalName, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 3 : 4 }
     }
 }
 

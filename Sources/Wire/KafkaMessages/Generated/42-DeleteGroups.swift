@@ -91,7 +91,7 @@ public struct DeleteGroupsResponse: ThrottledResponse {
             self.errorMessage = errorMessage
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 2
             groupId = try cursor.string(compact: compact)
             errorCode = ErrorCode(rawValue: try cursor.int16())
@@ -99,7 +99,7 @@ public struct DeleteGroupsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 2
             try writer.write(groupId, compact: compact)
             writer.write(errorCode.rawValue)
@@ -107,7 +107,7 @@ public struct DeleteGroupsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 3 ? 5 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 3 ? 5 : 4 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

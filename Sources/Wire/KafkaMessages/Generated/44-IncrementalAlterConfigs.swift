@@ -57,7 +57,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest {
             self.configs = configs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             resourceType = try cursor.int8()
             resourceName = try cursor.string(compact: compact)
@@ -65,7 +65,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             writer.write(resourceType)
             try writer.write(resourceName, compact: compact)
@@ -73,7 +73,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 4 : 7 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 4 : 7 }
     }
 
     public struct AlterableConfig: KafkaStructure {
@@ -93,7 +93,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest {
             self.value = value
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             name = try cursor.string(compact: compact)
             configOperation = try cursor.int8()
@@ -101,7 +101,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.write(name, compact: compact)
             writer.write(configOperation)
@@ -109,7 +109,7 @@ public struct IncrementalAlterConfigsRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 4 : 5 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 4 : 5 }
     }
 }
 
@@ -171,7 +171,7 @@ public struct IncrementalAlterConfigsResponse: ThrottledResponse {
             self.resourceName = resourceName
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
@@ -180,7 +180,7 @@ public struct IncrementalAlterConfigsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
@@ -189,7 +189,7 @@ public struct IncrementalAlterConfigsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 6 : 7 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 6 : 7 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

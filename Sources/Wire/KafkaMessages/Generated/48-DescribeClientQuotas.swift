@@ -76,7 +76,7 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
             self.match = match
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             entityType = try cursor.string(compact: compact)
             matchType = try cursor.int8()
@@ -84,7 +84,7 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.write(entityType, compact: compact)
             writer.write(matchType)
@@ -92,7 +92,7 @@ public struct DescribeClientQuotasRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 4 : 5 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 4 : 5 }
     }
 }
 
@@ -158,21 +158,21 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
             self.values = values
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             entity = try cursor.array(compact: compact, version: version)
             values = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.writeArray(entity, compact: compact, version: version)
             try writer.writeArray(values, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 8 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 8 }
     }
 
     public struct EntityData: KafkaStructure {
@@ -189,21 +189,21 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
             self.entityName = entityName
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             entityType = try cursor.string(compact: compact)
             entityName = try cursor.nullableString(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.write(entityType, compact: compact)
             try writer.write(entityName, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 4 }
     }
 
     public struct ValueData: KafkaStructure {
@@ -223,7 +223,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
             self.origins = origins
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             key = try cursor.string(compact: compact)
             value = try cursor.float64()
@@ -238,7 +238,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.write(key, compact: compact)
             writer.write(value)
@@ -253,6 +253,6 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 10 }
+        public static func minimumSize(version: Int16) -> Int { 10 }
     }
 }

@@ -54,21 +54,21 @@ public struct AlterClientQuotasRequest: KafkaRequest {
             self.ops = ops
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             entity = try cursor.array(compact: compact, version: version)
             ops = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.writeArray(entity, compact: compact, version: version)
             try writer.writeArray(ops, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 8 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 8 }
     }
 
     public struct EntityData: KafkaStructure {
@@ -85,21 +85,21 @@ public struct AlterClientQuotasRequest: KafkaRequest {
             self.entityName = entityName
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             entityType = try cursor.string(compact: compact)
             entityName = try cursor.nullableString(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.write(entityType, compact: compact)
             try writer.write(entityName, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 4 }
     }
 
     public struct OpData: KafkaStructure {
@@ -119,7 +119,7 @@ public struct AlterClientQuotasRequest: KafkaRequest {
             self.remove = remove
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             key = try cursor.string(compact: compact)
             value = try cursor.float64()
@@ -127,7 +127,7 @@ public struct AlterClientQuotasRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.write(key, compact: compact)
             writer.write(value)
@@ -135,7 +135,7 @@ public struct AlterClientQuotasRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 11 }
+        public static func minimumSize(version: Int16) -> Int { 11 }
     }
 }
 
@@ -194,7 +194,7 @@ public struct AlterClientQuotasResponse: ThrottledResponse {
             self.entity = entity
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: compact)
@@ -202,7 +202,7 @@ public struct AlterClientQuotasResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: compact)
@@ -210,7 +210,7 @@ public struct AlterClientQuotasResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 5 : 8 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 5 : 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -231,20 +231,20 @@ public struct AlterClientQuotasResponse: ThrottledResponse {
             self.entityName = entityName
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             entityType = try cursor.string(compact: compact)
             entityName = try cursor.nullableString(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.write(entityType, compact: compact)
             try writer.write(entityName, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 4 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 4 }
     }
 }

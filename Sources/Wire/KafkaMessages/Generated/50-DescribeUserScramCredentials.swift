@@ -44,17 +44,17 @@ public struct DescribeUserScramCredentialsRequest: KafkaRequest {
             self.name = name
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 2 }
+        public static func minimumSize(version: Int16) -> Int { 2 }
     }
 }
 
@@ -125,7 +125,7 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse {
             self.credentialInfos = credentialInfos
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             user = try cursor.string(compact: true)
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
@@ -133,7 +133,7 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(user, compact: true)
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
@@ -141,7 +141,7 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -162,18 +162,18 @@ public struct DescribeUserScramCredentialsResponse: ThrottledResponse {
             self.iterations = iterations
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             mechanism = try cursor.int8()
             iterations = try cursor.int32()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(mechanism)
             writer.write(iterations)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 }

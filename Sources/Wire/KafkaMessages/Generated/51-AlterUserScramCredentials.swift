@@ -52,19 +52,19 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
             self.mechanism = mechanism
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             mechanism = try cursor.int8()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(mechanism)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct ScramCredentialUpsertion: KafkaStructure {
@@ -90,7 +90,7 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
             self.saltedPassword = saltedPassword
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             mechanism = try cursor.int8()
             iterations = try cursor.int32()
@@ -99,7 +99,7 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(mechanism)
             writer.write(iterations)
@@ -108,7 +108,7 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 9 }
+        public static func minimumSize(version: Int16) -> Int { 9 }
     }
 }
 
@@ -165,21 +165,21 @@ public struct AlterUserScramCredentialsResponse: ThrottledResponse {
             self.errorMessage = errorMessage
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             user = try cursor.string(compact: true)
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(user, compact: true)
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 5 }
+        public static func minimumSize(version: Int16) -> Int { 5 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -47,19 +47,19 @@ public struct DescribeQuorumRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topicName, compact: true)
             try writer.writeArray(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct PartitionData: KafkaStructure {
@@ -73,17 +73,17 @@ public struct DescribeQuorumRequest: KafkaRequest {
             self.partitionIndex = partitionIndex
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 5 }
+        public static func minimumSize(version: Int16) -> Int { 5 }
     }
 }
 
@@ -159,7 +159,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
             self.lastCaughtUpTimestamp = lastCaughtUpTimestamp
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             replicaId = try cursor.int32()
             if version >= 2 { replicaDirectoryId = try cursor.uuid() }
             logEndOffset = try cursor.int64()
@@ -170,7 +170,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(replicaId)
             if version >= 2 {
                 writer.write(replicaDirectoryId)
@@ -183,7 +183,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 45 : version >= 1 ? 29 : 13 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 45 : version >= 1 ? 29 : 13 }
     }
 
     public struct TopicData: KafkaStructure {
@@ -200,19 +200,19 @@ public struct DescribeQuorumResponse: KafkaResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topicName, compact: true)
             try writer.writeArray(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -251,7 +251,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
             self.observers = observers
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             errorCode = ErrorCode(rawValue: try cursor.int16())
             if version >= 2 { errorMessage = try cursor.nullableString(compact: true) }
@@ -263,7 +263,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
             writer.write(errorCode.rawValue)
             if version >= 2 { try writer.write(errorMessage, compact: true) }
@@ -275,7 +275,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 26 : 25 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 26 : 25 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -296,19 +296,19 @@ public struct DescribeQuorumResponse: KafkaResponse {
             self.listeners = listeners
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             nodeId = try cursor.int32()
             listeners = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(nodeId)
             try writer.writeArray(listeners, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 
     public struct Listener: KafkaStructure {
@@ -328,20 +328,20 @@ public struct DescribeQuorumResponse: KafkaResponse {
             self.port = port
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             host = try cursor.string(compact: true)
             port = try cursor.uint16()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.write(host, compact: true)
             writer.write(port)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 5 }
+        public static func minimumSize(version: Int16) -> Int { 5 }
     }
 }

@@ -63,7 +63,7 @@ public struct UpdateFeaturesRequest: KafkaRequest {
             self.upgradeType = upgradeType
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             feature = try cursor.string(compact: true)
             maxVersionLevel = try cursor.int16()
             if version <= 0 { allowDowngrade = try cursor.bool() }
@@ -71,7 +71,7 @@ public struct UpdateFeaturesRequest: KafkaRequest {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(feature, compact: true)
             writer.write(maxVersionLevel)
             if version <= 0 { writer.write(allowDowngrade) } else if allowDowngrade { throw .unsupportedField }
@@ -79,7 +79,7 @@ public struct UpdateFeaturesRequest: KafkaRequest {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 5 }
+        public static func minimumSize(version: Int16) -> Int { 5 }
     }
 }
 
@@ -147,21 +147,21 @@ public struct UpdateFeaturesResponse: ThrottledResponse {
             self.errorMessage = errorMessage
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             feature = try cursor.string(compact: true)
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(feature, compact: true)
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 5 }
+        public static func minimumSize(version: Int16) -> Int { 5 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

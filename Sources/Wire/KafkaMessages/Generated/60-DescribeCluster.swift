@@ -173,7 +173,7 @@ public struct DescribeClusterResponse: ThrottledResponse {
             self.isFenced = isFenced
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             brokerId = try cursor.int32()
             host = try cursor.string(compact: true)
             port = try cursor.int32()
@@ -182,7 +182,7 @@ public struct DescribeClusterResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(brokerId)
             try writer.write(host, compact: true)
             writer.write(port)
@@ -191,6 +191,6 @@ public struct DescribeClusterResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 2 ? 12 : 11 }
+        public static func minimumSize(version: Int16) -> Int { version >= 2 ? 12 : 11 }
     }
 }

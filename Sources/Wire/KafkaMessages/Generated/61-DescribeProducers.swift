@@ -47,19 +47,19 @@ public struct DescribeProducersRequest: KafkaRequest {
             self.partitionIndexes = partitionIndexes
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             partitionIndexes = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.writeArray(partitionIndexes, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 }
 
@@ -113,19 +113,19 @@ public struct DescribeProducersResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.writeArray(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -152,7 +152,7 @@ public struct DescribeProducersResponse: ThrottledResponse {
             self.activeProducers = activeProducers
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
@@ -160,7 +160,7 @@ public struct DescribeProducersResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
@@ -168,7 +168,7 @@ public struct DescribeProducersResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 9 }
+        public static func minimumSize(version: Int16) -> Int { 9 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -201,7 +201,7 @@ public struct DescribeProducersResponse: ThrottledResponse {
             self.currentTxnStartOffset = currentTxnStartOffset
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             producerId = try cursor.int64()
             producerEpoch = try cursor.int32()
             lastSequence = try cursor.int32()
@@ -211,7 +211,7 @@ public struct DescribeProducersResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(producerId)
             writer.write(producerEpoch)
             writer.write(lastSequence)
@@ -221,6 +221,6 @@ public struct DescribeProducersResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 37 }
+        public static func minimumSize(version: Int16) -> Int { 37 }
     }
 }

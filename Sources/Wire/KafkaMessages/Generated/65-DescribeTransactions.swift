@@ -123,7 +123,7 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
             self.clientHost = clientHost
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             errorCode = ErrorCode(rawValue: try cursor.int16())
             transactionalId = try cursor.string(compact: true)
             transactionState = try cursor.string(compact: true)
@@ -142,7 +142,7 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(errorCode.rawValue)
             try writer.write(transactionalId, compact: true)
             try writer.write(transactionState, compact: true)
@@ -166,7 +166,7 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 28 }
+        public static func minimumSize(version: Int16) -> Int { 28 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -187,18 +187,18 @@ public struct DescribeTransactionsResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topic = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topic, compact: true)
             try writer.writeArray(partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 }

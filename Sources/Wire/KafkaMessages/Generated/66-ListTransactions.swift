@@ -114,20 +114,20 @@ public struct ListTransactionsResponse: ThrottledResponse {
             self.transactionState = transactionState
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             transactionalId = try cursor.string(compact: true)
             producerId = try cursor.int64()
             transactionState = try cursor.string(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(transactionalId, compact: true)
             writer.write(producerId)
             try writer.write(transactionState, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 11 }
+        public static func minimumSize(version: Int16) -> Int { 11 }
     }
 }

@@ -94,19 +94,19 @@ public struct ConsumerGroupHeartbeatRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             partitions = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             try writer.writeArray(partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 }
 
@@ -185,19 +185,19 @@ public struct ConsumerGroupHeartbeatResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             partitions = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             try writer.writeArray(partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 
     public struct Assignment: KafkaStructure {
@@ -211,16 +211,16 @@ public struct ConsumerGroupHeartbeatResponse: ThrottledResponse {
             self.topicPartitions = topicPartitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicPartitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.writeArray(topicPartitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 2 }
+        public static func minimumSize(version: Int16) -> Int { 2 }
     }
 }

@@ -91,18 +91,18 @@ public struct ListConfigResourcesResponse: ThrottledResponse {
             self.resourceType = resourceType
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             resourceName = try cursor.string(compact: true)
             if version >= 1 { resourceType = try cursor.int8() }
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(resourceName, compact: true)
             if version >= 1 { writer.write(resourceType) }
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 2 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 2 }
     }
 }

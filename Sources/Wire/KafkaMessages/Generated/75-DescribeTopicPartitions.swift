@@ -54,17 +54,17 @@ public struct DescribeTopicPartitionsRequest: KafkaRequest {
             self.name = name
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 2 }
+        public static func minimumSize(version: Int16) -> Int { 2 }
     }
 
     public struct Cursor: KafkaStructure {
@@ -81,19 +81,19 @@ public struct DescribeTopicPartitionsRequest: KafkaRequest {
             self.partitionIndex = partitionIndex
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
             partitionIndex = try cursor.int32()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topicName, compact: true)
             writer.write(partitionIndex)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 }
 
@@ -164,7 +164,7 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
             self.topicAuthorizedOperations = topicAuthorizedOperations
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             errorCode = ErrorCode(rawValue: try cursor.int16())
             name = try cursor.nullableString(compact: true)
             topicId = try cursor.uuid()
@@ -174,7 +174,7 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(errorCode.rawValue)
             try writer.write(name, compact: true)
             writer.write(topicId)
@@ -184,7 +184,7 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 26 }
+        public static func minimumSize(version: Int16) -> Int { 26 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -227,7 +227,7 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
             self.offlineReplicas = offlineReplicas
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             errorCode = ErrorCode(rawValue: try cursor.int16())
             partitionIndex = try cursor.int32()
             leaderId = try cursor.int32()
@@ -240,7 +240,7 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(errorCode.rawValue)
             writer.write(partitionIndex)
             writer.write(leaderId)
@@ -253,7 +253,7 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 20 }
+        public static func minimumSize(version: Int16) -> Int { 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -274,18 +274,18 @@ public struct DescribeTopicPartitionsResponse: ThrottledResponse {
             self.partitionIndex = partitionIndex
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
             partitionIndex = try cursor.int32()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topicName, compact: true)
             writer.write(partitionIndex)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 }

@@ -92,21 +92,21 @@ public struct ShareGroupDescribeResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             topicName = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             try writer.write(topicName, compact: true)
             try writer.writeArray(partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 19 }
+        public static func minimumSize(version: Int16) -> Int { 19 }
     }
 
     public struct Assignment: KafkaStructure {
@@ -120,17 +120,17 @@ public struct ShareGroupDescribeResponse: ThrottledResponse {
             self.topicPartitions = topicPartitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicPartitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.writeArray(topicPartitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 2 }
+        public static func minimumSize(version: Int16) -> Int { 2 }
     }
 
     public struct DescribedGroup: KafkaStructure {
@@ -168,7 +168,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse {
             self.authorizedOperations = authorizedOperations
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             groupId = try cursor.string(compact: true)
@@ -181,7 +181,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             try writer.write(groupId, compact: true)
@@ -194,7 +194,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 20 }
+        public static func minimumSize(version: Int16) -> Int { 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -230,7 +230,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse {
             self.assignment = assignment
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)
             rackId = try cursor.nullableString(compact: true)
             memberEpoch = try cursor.int32()
@@ -241,7 +241,7 @@ public struct ShareGroupDescribeResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(memberId, compact: true)
             try writer.write(rackId, compact: true)
             writer.write(memberEpoch)
@@ -252,6 +252,6 @@ public struct ShareGroupDescribeResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 12 }
+        public static func minimumSize(version: Int16) -> Int { 12 }
     }
 }

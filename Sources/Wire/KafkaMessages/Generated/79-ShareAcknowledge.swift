@@ -82,19 +82,19 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             partitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             try writer.writeArray(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 
     public struct AcknowledgePartition: KafkaStructure {
@@ -111,19 +111,19 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             self.acknowledgementBatches = acknowledgementBatches
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             acknowledgementBatches = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
             try writer.writeArray(acknowledgementBatches, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 
     public struct AcknowledgementBatch: KafkaStructure {
@@ -152,7 +152,7 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             self.failureReason = failureReason
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             firstOffset = try cursor.int64()
             lastOffset = try cursor.int64()
             acknowledgeTypes = try cursor.array(compact: true)
@@ -167,7 +167,7 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(firstOffset)
             writer.write(lastOffset)
             try writer.writeArray(acknowledgeTypes, compact: true)
@@ -192,7 +192,7 @@ public struct ShareAcknowledgeRequest: KafkaRequest {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 }
 
@@ -267,19 +267,19 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             partitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             try writer.writeArray(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -306,7 +306,7 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
             self.currentLeader = currentLeader
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
@@ -314,7 +314,7 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
@@ -322,7 +322,7 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 17 }
+        public static func minimumSize(version: Int16) -> Int { 17 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -343,19 +343,19 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
             self.leaderEpoch = leaderEpoch
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             leaderId = try cursor.int32()
             leaderEpoch = try cursor.int32()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(leaderId)
             writer.write(leaderEpoch)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 9 }
+        public static func minimumSize(version: Int16) -> Int { 9 }
     }
 
     public struct NodeEndpoint: KafkaStructure {
@@ -378,7 +378,7 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
             self.rack = rack
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             nodeId = try cursor.int32()
             host = try cursor.string(compact: true)
             port = try cursor.int32()
@@ -386,7 +386,7 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(nodeId)
             try writer.write(host, compact: true)
             writer.write(port)
@@ -394,6 +394,6 @@ public struct ShareAcknowledgeResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 11 }
+        public static func minimumSize(version: Int16) -> Int { 11 }
     }
 }

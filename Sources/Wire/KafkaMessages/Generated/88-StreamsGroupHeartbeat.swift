@@ -127,19 +127,19 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             self.value = value
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             key = try cursor.string(compact: true)
             value = try cursor.string(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(key, compact: true)
             try writer.write(value, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct TopicInfo: KafkaStructure {
@@ -162,7 +162,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             self.topicConfigs = topicConfigs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             partitions = try cursor.int32()
             replicationFactor = try cursor.int16()
@@ -170,7 +170,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(partitions)
             writer.write(replicationFactor)
@@ -178,7 +178,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 9 }
+        public static func minimumSize(version: Int16) -> Int { 9 }
     }
 
     public struct Endpoint: KafkaStructure {
@@ -195,19 +195,19 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             self.port = port
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             host = try cursor.string(compact: true)
             port = try cursor.uint16()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(host, compact: true)
             writer.write(port)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 4 }
+        public static func minimumSize(version: Int16) -> Int { 4 }
     }
 
     public struct TaskOffset: KafkaStructure {
@@ -227,21 +227,21 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             self.offset = offset
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
             partition = try cursor.int32()
             offset = try cursor.int64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(subtopologyId, compact: true)
             writer.write(partition)
             writer.write(offset)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 14 }
+        public static func minimumSize(version: Int16) -> Int { 14 }
     }
 
     public struct TaskIds: KafkaStructure {
@@ -258,19 +258,19 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(subtopologyId, compact: true)
             try writer.writeArray(partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct Topology: KafkaStructure {
@@ -287,19 +287,19 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             self.subtopologies = subtopologies
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             epoch = try cursor.int32()
             subtopologies = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(epoch)
             try writer.writeArray(subtopologies, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 
     public struct Subtopology: KafkaStructure {
@@ -331,7 +331,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             self.copartitionGroups = copartitionGroups
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
             sourceTopics = try cursor.array(compact: true)
             sourceTopicRegex = try cursor.array(compact: true)
@@ -342,7 +342,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(subtopologyId, compact: true)
             try writer.writeArray(sourceTopics, compact: true)
             try writer.writeArray(sourceTopicRegex, compact: true)
@@ -353,7 +353,7 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 8 }
+        public static func minimumSize(version: Int16) -> Int { 8 }
     }
 
     public struct CopartitionGroup: KafkaStructure {
@@ -373,21 +373,21 @@ public struct StreamsGroupHeartbeatRequest: KafkaRequest {
             self.repartitionSourceTopics = repartitionSourceTopics
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             sourceTopics = try cursor.array(compact: true)
             sourceTopicRegex = try cursor.array(compact: true)
             repartitionSourceTopics = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.writeArray(sourceTopics, compact: true)
             try writer.writeArray(sourceTopicRegex, compact: true)
             try writer.writeArray(repartitionSourceTopics, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 4 }
+        public static func minimumSize(version: Int16) -> Int { 4 }
     }
 }
 
@@ -513,19 +513,19 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
             self.statusDetail = statusDetail
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             statusCode = try cursor.int8()
             statusDetail = try cursor.string(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(statusCode)
             try writer.write(statusDetail, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct TopicPartition: KafkaStructure {
@@ -542,19 +542,19 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topic = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topic, compact: true)
             try writer.writeArray(partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct TaskIds: KafkaStructure {
@@ -571,19 +571,19 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(subtopologyId, compact: true)
             try writer.writeArray(partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct Endpoint: KafkaStructure {
@@ -600,19 +600,19 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
             self.port = port
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             host = try cursor.string(compact: true)
             port = try cursor.uint16()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(host, compact: true)
             writer.write(port)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 4 }
+        public static func minimumSize(version: Int16) -> Int { 4 }
     }
 
     public struct EndpointToPartitions: KafkaStructure {
@@ -632,20 +632,20 @@ public struct StreamsGroupHeartbeatResponse: ThrottledResponse {
             self.standbyPartitions = standbyPartitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             userEndpoint = try Endpoint(from: &cursor, version: version)
             activePartitions = try cursor.array(compact: true, version: version)
             standbyPartitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try userEndpoint.encode(into: &writer, version: version)
             try writer.writeArray(activePartitions, compact: true, version: version)
             try writer.writeArray(standbyPartitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 7 }
+        public static func minimumSize(version: Int16) -> Int { 7 }
     }
 }

@@ -96,19 +96,19 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.port = port
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             host = try cursor.string(compact: true)
             port = try cursor.uint16()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(host, compact: true)
             writer.write(port)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 4 }
+        public static func minimumSize(version: Int16) -> Int { 4 }
     }
 
     public struct TaskOffset: KafkaStructure {
@@ -128,21 +128,21 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.offset = offset
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
             partition = try cursor.int32()
             offset = try cursor.int64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(subtopologyId, compact: true)
             writer.write(partition)
             writer.write(offset)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 14 }
+        public static func minimumSize(version: Int16) -> Int { 14 }
     }
 
     public struct TaskIds: KafkaStructure {
@@ -159,19 +159,19 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(subtopologyId, compact: true)
             try writer.writeArray(partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct Assignment: KafkaStructure {
@@ -191,21 +191,21 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.warmupTasks = warmupTasks
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             activeTasks = try cursor.array(compact: true, version: version)
             standbyTasks = try cursor.array(compact: true, version: version)
             warmupTasks = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.writeArray(activeTasks, compact: true, version: version)
             try writer.writeArray(standbyTasks, compact: true, version: version)
             try writer.writeArray(warmupTasks, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 4 }
+        public static func minimumSize(version: Int16) -> Int { 4 }
     }
 
     public struct KeyValue: KafkaStructure {
@@ -222,19 +222,19 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.value = value
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             key = try cursor.string(compact: true)
             value = try cursor.string(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(key, compact: true)
             try writer.write(value, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct TopicInfo: KafkaStructure {
@@ -257,7 +257,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.topicConfigs = topicConfigs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             partitions = try cursor.int32()
             replicationFactor = try cursor.int16()
@@ -265,7 +265,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(partitions)
             writer.write(replicationFactor)
@@ -273,7 +273,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 9 }
+        public static func minimumSize(version: Int16) -> Int { 9 }
     }
 
     public struct TopologyDescriptionNode: KafkaStructure {
@@ -302,7 +302,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.successors = successors
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             nodeType = try cursor.int8()
             sourceTopics = try cursor.array(compact: true)
@@ -312,7 +312,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(nodeType)
             try writer.writeArray(sourceTopics, compact: true)
@@ -322,7 +322,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 7 }
+        public static func minimumSize(version: Int16) -> Int { 7 }
         var isDefault: Bool { !(!name.isEmpty) && !(nodeType != 0) && !(!sourceTopics.isEmpty) && !(sinkTopic != nil) && !(!stores.isEmpty) && !(!successors.isEmpty) }
     }
 
@@ -370,7 +370,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.assignorName = assignorName
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
             groupId = try cursor.string(compact: true)
@@ -388,7 +388,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             try writer.write(groupId, compact: true)
@@ -406,7 +406,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 23 : 20 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 23 : 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -427,19 +427,19 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.subtopologies = subtopologies
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             epoch = try cursor.int32()
             subtopologies = try cursor.nullableArray(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(epoch)
             try writer.writeArray(subtopologies, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 
     public struct Subtopology: KafkaStructure {
@@ -465,7 +465,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.repartitionSourceTopics = repartitionSourceTopics
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
             sourceTopics = try cursor.array(compact: true)
             repartitionSinkTopics = try cursor.array(compact: true)
@@ -474,7 +474,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(subtopologyId, compact: true)
             try writer.writeArray(sourceTopics, compact: true)
             try writer.writeArray(repartitionSinkTopics, compact: true)
@@ -483,7 +483,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 
     public struct Member: KafkaStructure {
@@ -539,7 +539,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.isClassic = isClassic
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)
             memberEpoch = try cursor.int32()
             instanceId = try cursor.nullableString(compact: true)
@@ -558,7 +558,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(memberId, compact: true)
             writer.write(memberEpoch)
             try writer.write(instanceId, compact: true)
@@ -577,7 +577,7 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 28 }
+        public static func minimumSize(version: Int16) -> Int { 28 }
     }
 
     public struct TopologyDescription: KafkaStructure {
@@ -594,19 +594,19 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.globalStores = globalStores
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologies = try cursor.array(compact: true, version: version)
             globalStores = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.writeArray(subtopologies, compact: true, version: version)
             try writer.writeArray(globalStores, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct TopologyDescriptionSubtopology: KafkaStructure {
@@ -623,19 +623,19 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.nodes = nodes
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
             nodes = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(subtopologyId, compact: true)
             try writer.writeArray(nodes, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct TopologyDescriptionGlobalStore: KafkaStructure {
@@ -652,18 +652,18 @@ public struct StreamsGroupDescribeResponse: ThrottledResponse {
             self.processor = processor
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             source = try TopologyDescriptionNode(from: &cursor, version: version)
             processor = try TopologyDescriptionNode(from: &cursor, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try source.encode(into: &writer, version: version)
             try processor.encode(into: &writer, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 15 }
+        public static func minimumSize(version: Int16) -> Int { 15 }
     }
 }

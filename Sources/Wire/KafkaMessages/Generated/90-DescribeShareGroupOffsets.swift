@@ -62,19 +62,19 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest {
             self.topics = topics
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             groupId = try cursor.string(compact: true)
             topics = try cursor.nullableArray(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(groupId, compact: true)
             try writer.writeArray(topics, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct DescribeShareGroupOffsetsRequestTopic: KafkaStructure {
@@ -91,19 +91,19 @@ public struct DescribeShareGroupOffsetsRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topicName, compact: true)
             try writer.writeArray(partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 }
 
@@ -163,7 +163,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.errorMessage = errorMessage
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             groupId = try cursor.string(compact: true)
             topics = try cursor.array(compact: true, version: version)
             errorCode = ErrorCode(rawValue: try cursor.int16())
@@ -171,7 +171,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(groupId, compact: true)
             try writer.writeArray(topics, compact: true, version: version)
             writer.write(errorCode.rawValue)
@@ -179,7 +179,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in topics { row.forEachError(in: version, body) }
@@ -204,21 +204,21 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
             topicId = try cursor.uuid()
             partitions = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topicName, compact: true)
             writer.write(topicId)
             try writer.writeArray(partitions, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 19 }
+        public static func minimumSize(version: Int16) -> Int { 19 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -254,7 +254,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.details = details
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partitionIndex = try cursor.int32()
             startOffset = try cursor.int64()
             leaderEpoch = try cursor.int32()
@@ -270,7 +270,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partitionIndex)
             writer.write(startOffset)
             writer.write(leaderEpoch)
@@ -286,7 +286,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 28 : 20 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 28 : 20 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -328,7 +328,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.deferral = deferral
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             retryCount = try cursor.int64()
             archivingCount = try cursor.int64()
             deadCount = try cursor.int64()
@@ -346,7 +346,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(retryCount)
             writer.write(archivingCount)
             writer.write(deadCount)
@@ -379,7 +379,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 27 }
+        public static func minimumSize(version: Int16) -> Int { 27 }
     }
 
     public struct Holder: KafkaStructure {
@@ -405,7 +405,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.remainingMs = remainingMs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             memberId = try cursor.string(compact: true)
             firstOffset = try cursor.int64()
             lastOffset = try cursor.int64()
@@ -419,7 +419,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(memberId, compact: true)
             writer.write(firstOffset)
             writer.write(lastOffset)
@@ -438,7 +438,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 
     public struct Deferral: KafkaStructure {
@@ -464,7 +464,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.blockedKeys = blockedKeys
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             scheduledCount = try cursor.int64()
             nextDueTime = try cursor.int64()
             lagStartOffset = try cursor.int64()
@@ -473,7 +473,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(scheduledCount)
             writer.write(nextDueTime)
             writer.write(lagStartOffset)
@@ -482,7 +482,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 30 }
+        public static func minimumSize(version: Int16) -> Int { 30 }
     }
 
     public struct BlockedKey: KafkaStructure {
@@ -502,20 +502,20 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.waitingCount = waitingCount
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             offset = try cursor.int64()
             reason = try cursor.int8()
             waitingCount = try cursor.int64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(offset)
             writer.write(reason)
             writer.write(waitingCount)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 }

@@ -49,17 +49,17 @@ public struct DeleteShareGroupOffsetsRequest: KafkaRequest {
             self.topicName = topicName
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topicName, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 2 }
+        public static func minimumSize(version: Int16) -> Int { 2 }
     }
 }
 
@@ -130,7 +130,7 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse {
             self.errorMessage = errorMessage
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicName = try cursor.string(compact: true)
             topicId = try cursor.uuid()
             errorCode = ErrorCode(rawValue: try cursor.int16())
@@ -138,7 +138,7 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(topicName, compact: true)
             writer.write(topicId)
             writer.write(errorCode.rawValue)
@@ -146,7 +146,7 @@ public struct DeleteShareGroupOffsetsResponse: ThrottledResponse {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 21 }
+        public static func minimumSize(version: Int16) -> Int { 21 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

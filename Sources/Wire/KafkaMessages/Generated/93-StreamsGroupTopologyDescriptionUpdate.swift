@@ -74,7 +74,7 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
             self.successors = successors
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             nodeType = try cursor.int8()
             sourceTopics = try cursor.array(compact: true)
@@ -84,7 +84,7 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(nodeType)
             try writer.writeArray(sourceTopics, compact: true)
@@ -94,7 +94,7 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 7 }
+        public static func minimumSize(version: Int16) -> Int { 7 }
     }
 
     public struct TopologyDescription: KafkaStructure {
@@ -111,19 +111,19 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
             self.globalStores = globalStores
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologies = try cursor.array(compact: true, version: version)
             globalStores = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.writeArray(subtopologies, compact: true, version: version)
             try writer.writeArray(globalStores, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct TopologyDescriptionSubtopology: KafkaStructure {
@@ -140,19 +140,19 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
             self.nodes = nodes
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             subtopologyId = try cursor.string(compact: true)
             nodes = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(subtopologyId, compact: true)
             try writer.writeArray(nodes, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct TopologyDescriptionGlobalStore: KafkaStructure {
@@ -169,19 +169,19 @@ public struct StreamsGroupTopologyDescriptionUpdateRequest: KafkaRequest {
             self.processor = processor
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             source = try TopologyDescriptionNode(from: &cursor, version: version)
             processor = try TopologyDescriptionNode(from: &cursor, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try source.encode(into: &writer, version: version)
             try processor.encode(into: &writer, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 15 }
+        public static func minimumSize(version: Int16) -> Int { 15 }
     }
 }
 

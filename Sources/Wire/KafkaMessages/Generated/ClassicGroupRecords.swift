@@ -118,7 +118,7 @@ public struct GroupMetadataValue: KafkaMessage {
             self.assignment = assignment
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 4
             memberId = try cursor.string(compact: compact)
             if version >= 3 { groupInstanceId = try cursor.nullableString(compact: compact) }
@@ -131,7 +131,7 @@ public struct GroupMetadataValue: KafkaMessage {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 4
             try writer.write(memberId, compact: compact)
             if version >= 3 { try writer.write(groupInstanceId, compact: compact) }
@@ -144,6 +144,6 @@ public struct GroupMetadataValue: KafkaMessage {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 4 ? 15 : version >= 3 ? 24 : version >= 1 ? 22 : 18 }
+        public static func minimumSize(version: Int16) -> Int { version >= 4 ? 15 : version >= 3 ? 24 : version >= 1 ? 22 : 18 }
     }
 }

@@ -160,7 +160,7 @@ public struct ConsumerGroupPartitionMetadataValue: KafkaMessage {
             self.partitionMetadata = partitionMetadata
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             topicName = try cursor.string(compact: true)
             numPartitions = try cursor.int32()
@@ -168,7 +168,7 @@ public struct ConsumerGroupPartitionMetadataValue: KafkaMessage {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             try writer.write(topicName, compact: true)
             writer.write(numPartitions)
@@ -176,7 +176,7 @@ public struct ConsumerGroupPartitionMetadataValue: KafkaMessage {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 23 }
+        public static func minimumSize(version: Int16) -> Int { 23 }
     }
 
     public struct PartitionMetadata: KafkaStructure {
@@ -193,19 +193,19 @@ public struct ConsumerGroupPartitionMetadataValue: KafkaMessage {
             self.racks = racks
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             partition = try cursor.int32()
             racks = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(partition)
             try writer.writeArray(racks, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 }
 
@@ -343,19 +343,19 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
             self.supportedProtocols = supportedProtocols
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             sessionTimeoutMs = try cursor.int32()
             supportedProtocols = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(sessionTimeoutMs)
             try writer.writeArray(supportedProtocols, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 
     public struct ClassicProtocol: KafkaStructure {
@@ -372,19 +372,19 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
             self.metadata = metadata
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             metadata = try cursor.bytes(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.write(metadata, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 
     public struct StreamsMetadata: KafkaStructure {
@@ -407,7 +407,7 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
             self.clientTags = clientTags
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             processId = try cursor.string(compact: true)
             host = try cursor.nullableString(compact: true)
             port = try cursor.uint16()
@@ -415,7 +415,7 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(processId, compact: true)
             try writer.write(host, compact: true)
             writer.write(port)
@@ -423,7 +423,7 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 
     public struct ClientTag: KafkaStructure {
@@ -440,19 +440,19 @@ public struct ConsumerGroupMemberMetadataValue: KafkaMessage {
             self.value = value
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             key = try cursor.string(compact: true)
             value = try cursor.string(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(key, compact: true)
             try writer.write(value, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 3 }
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 }
 
@@ -601,19 +601,19 @@ public struct ConsumerGroupTargetAssignmentMemberValue: KafkaMessage {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             partitions = try cursor.array(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             try writer.writeArray(partitions, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 }
 
@@ -714,7 +714,7 @@ public struct ConsumerGroupCurrentMemberAssignmentValue: KafkaMessage {
             self.assignmentEpochs = assignmentEpochs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             partitions = try cursor.array(compact: true)
             try cursor.taggedFields { (tag, field) throws(DecodeError) in
@@ -726,7 +726,7 @@ public struct ConsumerGroupCurrentMemberAssignmentValue: KafkaMessage {
             }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             try writer.writeArray(partitions, compact: true)
             let hasAssignmentEpochs = assignmentEpochs != nil
@@ -738,7 +738,7 @@ public struct ConsumerGroupCurrentMemberAssignmentValue: KafkaMessage {
             }
         }
 
-        package static func minimumSize(version: Int16) -> Int { 18 }
+        public static func minimumSize(version: Int16) -> Int { 18 }
     }
 }
 

@@ -302,21 +302,21 @@ public struct SharePartitionValue: KafkaMessage {
             self.epochs = epochs
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             leaderEpoch = try cursor.int32()
             endOffset = try cursor.int64()
             epochs = try cursor.array(compact: true, version: version)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(leaderEpoch)
             writer.write(endOffset)
             try writer.writeArray(epochs, compact: true, version: version)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 14 }
+        public static func minimumSize(version: Int16) -> Int { 14 }
     }
 
     public struct EpochEnd: KafkaStructure {
@@ -333,19 +333,19 @@ public struct SharePartitionValue: KafkaMessage {
             self.endOffset = endOffset
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             epoch = try cursor.int32()
             endOffset = try cursor.int64()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(epoch)
             writer.write(endOffset)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 13 }
+        public static func minimumSize(version: Int16) -> Int { 13 }
     }
 
     public struct ShareFailure: KafkaStructure {
@@ -362,18 +362,18 @@ public struct SharePartitionValue: KafkaMessage {
             self.reason = reason
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             firstOffset = try cursor.int64()
             reason = try cursor.string(compact: true)
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(firstOffset)
             try writer.write(reason, compact: true)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 10 }
+        public static func minimumSize(version: Int16) -> Int { 10 }
     }
 }

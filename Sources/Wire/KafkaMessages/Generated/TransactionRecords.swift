@@ -188,20 +188,20 @@ public struct TransactionLogValue: KafkaMessage {
             self.partitionIds = partitionIds
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 1
             topic = try cursor.string(compact: compact)
             partitionIds = try cursor.array(compact: compact)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 1
             try writer.write(topic, compact: compact)
             try writer.writeArray(partitionIds, compact: compact)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 1 ? 3 : 6 }
     }
 }

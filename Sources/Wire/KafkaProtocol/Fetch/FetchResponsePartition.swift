@@ -110,17 +110,17 @@ public struct FetchResponsePartition: Sendable {
 }
 
 extension FetchResponsePartition.AbortedTransaction: KafkaStructure {
-    package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+    public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         producerId = try cursor.int64()
         firstOffset = try cursor.int64()
         if version >= 12 { try cursor.skipTaggedFields() }
     }
 
-    package func encode(into writer: inout ByteWriter, version: Int16) {
+    public func encode(into writer: inout ByteWriter, version: Int16) {
         writer.write(producerId)
         writer.write(firstOffset)
         if version >= 12 { writer.writeUnsignedVarint(0) }
     }
 
-    package static func minimumSize(version: Int16) -> Int { version >= 12 ? 17 : 16 }
+    public static func minimumSize(version: Int16) -> Int { version >= 12 ? 17 : 16 }
 }

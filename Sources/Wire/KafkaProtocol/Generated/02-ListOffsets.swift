@@ -63,21 +63,21 @@ public struct ListOffsetsRequest: KafkaRequest {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
             name = try cursor.string(compact: compact)
             partitions = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 6
             try writer.write(name, compact: compact)
             try writer.writeArray(partitions, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 3 : 6 }
     }
 
     public struct ListOffsetsPartition: KafkaStructure {
@@ -97,7 +97,7 @@ public struct ListOffsetsRequest: KafkaRequest {
             self.timestamp = timestamp
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
             partitionIndex = try cursor.int32()
             if version >= 4 { currentLeaderEpoch = try cursor.int32() }
@@ -105,7 +105,7 @@ public struct ListOffsetsRequest: KafkaRequest {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 6
             writer.write(partitionIndex)
             if version >= 4 { writer.write(currentLeaderEpoch) }
@@ -113,7 +113,7 @@ public struct ListOffsetsRequest: KafkaRequest {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 17 : version >= 4 ? 16 : 12 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 17 : version >= 4 ? 16 : 12 }
     }
 }
 
@@ -169,21 +169,21 @@ public struct ListOffsetsResponse: ThrottledResponse {
             self.partitions = partitions
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
             name = try cursor.string(compact: compact)
             partitions = try cursor.array(compact: compact, version: version)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 6
             try writer.write(name, compact: compact)
             try writer.writeArray(partitions, compact: compact, version: version)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 3 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 3 : 6 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             for row in partitions { row.forEachError(in: version, body) }
@@ -213,7 +213,7 @@ public struct ListOffsetsResponse: ThrottledResponse {
             self.leaderEpoch = leaderEpoch
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 6
             partitionIndex = try cursor.int32()
             errorCode = ErrorCode(rawValue: try cursor.int16())
@@ -223,7 +223,7 @@ public struct ListOffsetsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 6
             writer.write(partitionIndex)
             writer.write(errorCode.rawValue)
@@ -233,7 +233,7 @@ public struct ListOffsetsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 6 ? 27 : version >= 4 ? 26 : 22 }
+        public static func minimumSize(version: Int16) -> Int { version >= 6 ? 27 : version >= 4 ? 26 : 22 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -69,21 +69,21 @@ public struct MetadataRequest: KafkaRequest {
             self.name = name
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 9
             if version >= 10 { topicId = try cursor.uuid() }
             name = try cursor.nullableString(compact: compact, nullAllowed: version >= 10)
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 9
             if version >= 10 { writer.write(topicId) }
             try writer.write(name, compact: compact, nullAllowed: version >= 10)
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 10 ? 18 : 2 }
+        public static func minimumSize(version: Int16) -> Int { version >= 10 ? 18 : 2 }
     }
 }
 
@@ -173,7 +173,7 @@ public struct MetadataResponse: ThrottledResponse {
             self.rack = rack
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 9
             nodeId = try cursor.int32()
             host = try cursor.string(compact: compact)
@@ -182,7 +182,7 @@ public struct MetadataResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 9
             writer.write(nodeId)
             try writer.write(host, compact: compact)
@@ -191,7 +191,7 @@ public struct MetadataResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 9 ? 11 : version >= 1 ? 12 : 10 }
+        public static func minimumSize(version: Int16) -> Int { version >= 9 ? 11 : version >= 1 ? 12 : 10 }
     }
 
     public struct MetadataResponseTopic: KafkaStructure {
@@ -220,7 +220,7 @@ public struct MetadataResponse: ThrottledResponse {
             self.topicAuthorizedOperations = topicAuthorizedOperations
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 9
             errorCode = ErrorCode(rawValue: try cursor.int16())
             name = try cursor.nullableString(compact: compact, nullAllowed: version >= 12)
@@ -231,7 +231,7 @@ public struct MetadataResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 9
             writer.write(errorCode.rawValue)
             try writer.write(name, compact: compact, nullAllowed: version >= 12)
@@ -244,7 +244,7 @@ public struct MetadataResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 10 ? 26 : version >= 9 ? 10 : version >= 8 ? 13 : version >= 1 ? 9 : 8 }
+        public static func minimumSize(version: Int16) -> Int { version >= 10 ? 26 : version >= 9 ? 10 : version >= 8 ? 13 : version >= 1 ? 9 : 8 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)
@@ -281,7 +281,7 @@ public struct MetadataResponse: ThrottledResponse {
             self.offlineReplicas = offlineReplicas
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 9
             errorCode = ErrorCode(rawValue: try cursor.int16())
             partitionIndex = try cursor.int32()
@@ -293,7 +293,7 @@ public struct MetadataResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 9
             writer.write(errorCode.rawValue)
             writer.write(partitionIndex)
@@ -305,7 +305,7 @@ public struct MetadataResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 9 ? 18 : version >= 7 ? 26 : version >= 5 ? 22 : 18 }
+        public static func minimumSize(version: Int16) -> Int { version >= 9 ? 18 : version >= 7 ? 26 : version >= 5 ? 22 : 18 }
 
         package func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
             body(errorCode)

@@ -167,7 +167,7 @@ public struct ApiVersionsResponse: ThrottledResponse {
             self.maxVersion = maxVersion
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 3
             apiKey = try cursor.int16()
             minVersion = try cursor.int16()
@@ -175,7 +175,7 @@ public struct ApiVersionsResponse: ThrottledResponse {
             if compact { try cursor.skipTaggedFields() }
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             let compact = version >= 3
             writer.write(apiKey)
             writer.write(minVersion)
@@ -183,7 +183,7 @@ public struct ApiVersionsResponse: ThrottledResponse {
             if compact { writer.writeUnsignedVarint(0) }
         }
 
-        package static func minimumSize(version: Int16) -> Int { version >= 3 ? 7 : 6 }
+        public static func minimumSize(version: Int16) -> Int { version >= 3 ? 7 : 6 }
     }
 
     public struct SupportedFeatureKey: KafkaStructure {
@@ -203,21 +203,21 @@ public struct ApiVersionsResponse: ThrottledResponse {
             self.maxVersion = maxVersion
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             minVersion = try cursor.int16()
             maxVersion = try cursor.int16()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(minVersion)
             writer.write(maxVersion)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 
     public struct FinalizedFeatureKey: KafkaStructure {
@@ -237,20 +237,20 @@ public struct ApiVersionsResponse: ThrottledResponse {
             self.minVersionLevel = minVersionLevel
         }
 
-        package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             maxVersionLevel = try cursor.int16()
             minVersionLevel = try cursor.int16()
             try cursor.skipTaggedFields()
         }
 
-        package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             writer.write(maxVersionLevel)
             writer.write(minVersionLevel)
             writer.writeUnsignedVarint(0)
         }
 
-        package static func minimumSize(version: Int16) -> Int { 6 }
+        public static func minimumSize(version: Int16) -> Int { 6 }
     }
 }

@@ -80,19 +80,19 @@ extension ProduceResponsePartition: WireElement {
 }
 
 extension ProduceResponsePartition.RecordError: KafkaStructure {
-    package init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+    public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         let compact = version >= 9
         batchIndex = try cursor.int32()
         message = try cursor.nullableString(compact: compact)
         if compact { try cursor.skipTaggedFields() }
     }
 
-    package func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+    public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         let compact = version >= 9
         writer.write(batchIndex)
         try writer.write(message, compact: compact)
         if compact { writer.writeUnsignedVarint(0) }
     }
 
-    package static func minimumSize(version: Int16) -> Int { 6 }
+    public static func minimumSize(version: Int16) -> Int { 6 }
 }
