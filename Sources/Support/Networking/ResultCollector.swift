@@ -1,9 +1,10 @@
 /// Collects results that arrive one by one, in the order in which they were requested.
 public final class ResultCollector<Value> {
-    private var values: [Value?]
-    private var outstanding: Int
-    private let completion: ([Value]) -> Void
+    @usableFromInline var values: [Value?]
+    @usableFromInline var outstanding: Int
+    @usableFromInline let completion: ([Value]) -> Void
 
+    @inlinable
     public init(count: Int, completion: @escaping ([Value]) -> Void) {
         values = Array(repeating: nil, count: count)
         outstanding = count
@@ -11,6 +12,7 @@ public final class ResultCollector<Value> {
         if count == 0 { completion([]) }
     }
 
+    @inlinable
     public func put(_ value: Value, at place: Int) {
         values[place] = value
         outstanding -= 1

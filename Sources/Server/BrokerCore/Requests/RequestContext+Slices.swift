@@ -5,22 +5,27 @@ extension RequestContext {
     /// Works on the rows of a busy request, for `EventLoop.timeSlice` in each tick, so that other clients are served in
     /// between. The time counts for the client's quota. If the connection closes, the remaining rows are dropped.
     ///
-    /// - Parameter body: may run in a later tick, so it must not read the request's frame.
-    package func forEachInSlices<Row>(_ rows: [Row], from first: Int = 0, _ body: @escaping (_ index: Int, Row) -> Void)
-    {
+    /// - Parameters:
+    ///   - body: may run in a later tick, so it must not read the request's frame.
+    ///   - completion: runs after the last row.
+    package func forEachInSlices<Row>(
+        _ rows: [Row], from first: Int = 0, _ body: @escaping (_ index: Int, Row) -> Void,
+        completion: @escaping () -> Void = {}
+    ) {
         let sliceEnd = MonotonicTime.current() + EventLoop.timeSlice
         for index in first..<rows.count {
             guard index == first || MonotonicTime.current() < sliceEnd else {
                 shard.loop.scheduleInLaterTick {
                     guard !session.isClosed else { return }
                     session.usage.resumeTiming()
-                    forEachInSlices(rows, from: index, body)
+                    forEachInSlices(rows, from: index, body, completion: completion)
                     session.usage.pauseTiming()
                 }
                 return
             }
             body(index, rows[index])
         }
+        completion()
     }
 
     /// Separates the refused rows from the others, in slices. The request is busy from now on, and `completion` has to lead
@@ -30,12 +35,13 @@ extension RequestContext {
         completion: @escaping (_ kept: [Row], _ refused: [RowResponse]) -> Void
     ) {
         session.beginBusy()
-        let collector = ResultCollector<RowResponse?>(count: rows.count) { refusals in
-            let kept = zip(rows, refusals).compactMap { row, refusal in refusal == nil ? row : nil }
-            let refused = refusals.compactMap { $0 }
+        var kept: [Row] = []
+        var refused: [RowResponse] = []
+        forEachInSlices(rows) { _, row in
+            if let response = refusal(row) { refused.append(response) } else { kept.append(row) }
+        } completion: {
             completion(kept, refused)
         }
-        forEachInSlices(rows) { index, row in collector.put(refusal(row), at: index) }
     }
 
     /// Responds with a row for each of `rows`, which are made as by `forEachInSlices`.
@@ -43,7 +49,12 @@ extension RequestContext {
         _ rows: [Row], row: @escaping (Row) -> RowResponse, response: @escaping ([RowResponse]) -> Response
     ) {
         let respond: (Response) -> Void = respondLater()
-        let collector = ResultCollector<RowResponse>(count: rows.count) { respond(response($0)) }
-        forEachInSlices(rows) { index, requested in collector.put(row(requested), at: index) }
+        var responses: [RowResponse] = []
+        responses.reserveCapacity(rows.count)
+        forEachInSlices(rows) { _, requested in
+            responses.append(row(requested))
+        } completion: {
+            respond(response(responses))
+        }
     }
 }

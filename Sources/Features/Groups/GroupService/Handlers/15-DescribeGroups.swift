@@ -14,48 +14,42 @@ import MartletMetadata
 enum DescribeGroupsHandler {
     private typealias Row = DescribeGroupsResponse.DescribedGroup
 
-    /// A row of the response, or a group's history, which is added to its row.
-    private enum Part {
-        case row(Row)
-        case history(GroupExplanation?)
+    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
+        let body = try context.decode(DescribeGroupsRequest.self, maximumElements: context.limits.topics)
+        let client = context.client
+        let includesOperations = context.version >= 3 && body.includeAuthorizedOperations
+        context.respond(
+            toEach: body.groups.withFewRepeats, group: { $0 }, needs: .describe, failed: failedRow,
+            response: { DescribeGroupsResponse(groups: $0) },
+            makeRow: { group, completion in
+                manager.call(group, .describeGroup(group, client)) { outcome in
+                    var row = outcome.settled(describedRow) { failedRow(of: group, error: $0) }
+                    if includesOperations, row.errorCode == .none {
+                        row.authorizedOperations = context.access.operations(on: .group(group))
+                    }
+                    guard body.includeHistory else { return completion(row) }
+                    addHistory(of: group, to: row, via: manager, completion: completion)
+                }
+            })
     }
 
-    static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
-        let body = try context.decode(
-            DescribeGroupsRequest.self, maximumElements: context.limits.topics)
-        let client = context.client
-        let groups = body.groups.withFewRepeats
-        var commands = groups.map { (group: $0, command: GroupOperation.describeGroup($0, client)) }
-        if body.includeHistory { commands += groups.map { ($0, .explainGroup($0)) } }
-        context.respond(
-            via: manager, groups: commands, needs: .describe,
-            row: { (reply) -> Part? in
-                switch reply {
-                case .explainGroup(let explanation): return .history(explanation)
-                case .describeGroup(var row):
-                    if context.version >= 3, body.includeAuthorizedOperations, row.errorCode == .none {
-                        row.authorizedOperations = context.access.operations(on: .group(row.groupId))
-                    }
-                    return .row(row)
-                default: return nil
-                }
-            },
-            failed: { group, error in
-                var row = Row()
-                row.groupId = group
-                row.errorCode = error
-                return .row(row)
-            },
-            response: { parts in
-                var response = DescribeGroupsResponse()
-                response.groups = parts.prefix(groups.count).compactMap {
-                    if case .row(let row) = $0 { row } else { nil }
-                }
-                for (index, part) in parts.dropFirst(groups.count).enumerated() {
-                    if case .history(let explanation?) = part { response.groups[index].explain(explanation) }
-                }
-                return response
-            })
+    private static func describedRow(in reply: GroupReply) -> Row? {
+        if case .describeGroup(let row) = reply { row } else { nil }
+    }
+
+    private static func failedRow(of group: String, error: ErrorCode) -> Row {
+        Row(errorCode: error, groupId: group)
+    }
+
+    /// Leaves the row as it is if the group has no history, or no coordinator.
+    private static func addHistory(
+        of group: String, to row: Row, via manager: GroupCoordinatorService, completion: @escaping (Row) -> Void
+    ) {
+        manager.call(group, .explainGroup(group)) { outcome in
+            var row = row
+            if case .success(.explainGroup(let explanation?)) = outcome { row.explain(explanation) }
+            completion(row)
+        }
     }
 }
 

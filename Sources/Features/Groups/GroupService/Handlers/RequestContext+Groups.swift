@@ -47,17 +47,15 @@ extension RequestContext {
     ///     command.
     ///   - failed: makes the row of a group to which the client lacks the right, or that has no coordinator.
     func respond<Row, Response: KafkaResponse>(
-        via manager: GroupCoordinatorService, groups commands: [(group: String, command: GroupOperation)],
+        via manager: GroupCoordinatorService, groups: [String], _ command: @escaping (String) -> GroupOperation,
         needs operation: AclOperation,
         row: @escaping (GroupReply) -> Row?, failed: @escaping (String, ErrorCode) -> Row,
         response: @escaping ([Row]) -> Response
     ) {
-        respond(
-            toEach: commands, group: { $0.group }, needs: operation, failed: { failed($0.group, $1) },
-            response: response
-        ) { item, completion in
-            manager.call(item.group, item.command) { outcome in
-                completion(outcome.settled(row) { failed(item.group, $0) })
+        respond(toEach: groups, group: { $0 }, needs: operation, failed: failed, response: response) {
+            group, completion in
+            manager.call(group, command(group)) { outcome in
+                completion(outcome.settled(row) { failed(group, $0) })
             }
         }
     }
@@ -116,12 +114,12 @@ protocol ModernGroupDescription: Outcome {
 
 extension RequestContext {
     func describe<Response: KafkaResponse, Row: ModernGroupDescription>(
-        _ groups: [String], via manager: GroupCoordinatorService, _ command: (String) -> GroupOperation,
+        _ groups: [String], via manager: GroupCoordinatorService, _ command: @escaping (String) -> GroupOperation,
         withOperations: Bool,
         messages: [ErrorCode: String] = [:],
         into rows: WritableKeyPath<Response, [Row]>
     ) {
-        respond(via: manager, groups: groups.withFewRepeats.map { ($0, command($0)) }, needs: .describe) {
+        respond(via: manager, groups: groups.withFewRepeats, command, needs: .describe) {
             (reply) -> Row? in
             guard var row = Row(reply) else { return nil }
             if let denial = denial(ofTopics: Set(row.topics)) { return Row(denial) { $0.groupId = row.groupId } }
