@@ -6,6 +6,13 @@ public struct SocketAddress: Hashable, Sendable {
         /// In host byte order.
         case v4(UInt32)
         case v6(high: UInt64, low: UInt64, scope: UInt32)
+
+        /// The IPv4 address that `::ffff:a.b.c.d` stands for (RFC 4291, section 2.5.5.2), or else the address itself. A
+        /// listener for both families sees its IPv4 clients in that form.
+        var unmapped: Host {
+            guard case .v6(let high, let low, _) = self, high == 0, low >> 32 == 0xFFFF else { return self }
+            return .v4(UInt32(truncatingIfNeeded: low))
+        }
     }
 
     let host: Host
@@ -55,12 +62,10 @@ public struct SocketAddress: Hashable, Sendable {
 
     /// `hostText`, and for IPv6 also the form with all eight groups, which Java writes.
     ///
-    /// `::ffff:a.b.c.d` stands for an IPv4 address (RFC 4291, section 2.5.5.2), and has only the spelling `a.b.c.d`.
+    /// `::ffff:a.b.c.d` stands for an IPv4 address, and has only the spelling `a.b.c.d`.
     public var hostSpellings: [String] {
-        guard case .v6(let high, let low, _) = host else { return [hostText] }
-        if high == 0, low >> 32 == 0xFFFF {
-            return [SocketAddress(host: .v4(UInt32(truncatingIfNeeded: low)), port: port).hostText]
-        }
+        let address = SocketAddress(host: host.unmapped, port: port)
+        guard case .v6(let high, let low, _) = address.host else { return [address.hostText] }
         let groups = [high, low].flatMap { half in [48, 32, 16, 0].map { String((half >> $0) & 0xFFFF, radix: 16) } }
         return [hostText, groups.joined(separator: ":")]
     }

@@ -33,14 +33,10 @@ private struct AddressBits: Sendable {
 
     var count: Int { isIPv6 ? 128 : 32 }
 
-    /// A listener for both families sees an IPv4 client as `::ffff:a.b.c.d`. That counts as the IPv4 address.
     init(_ address: SocketAddress) {
-        switch address.host {
+        switch address.host.unmapped {
         case .v4(let bits):
             value = UInt128(bits)
-            isIPv6 = false
-        case .v6(let high, let low, _) where high == 0 && low >> 32 == 0xFFFF:
-            value = UInt128(low & 0xFFFF_FFFF)
             isIPv6 = false
         case .v6(let high, let low, _):
             value = UInt128(high) << 64 | UInt128(low)
