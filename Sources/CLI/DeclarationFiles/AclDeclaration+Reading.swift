@@ -21,8 +21,7 @@ extension AclDeclaration {
         let roles = try Self.roles(in: fields)
         let host = try Self.host(in: fields)
         let presence = try fields.presence()
-        // A denial for `User: a` would be for the user " a", and so deny nobody.
-        if presence == .present, principal.name.text.hasPrefix(" ") {
+        if presence == .present, principal.hasSpaceBeforeName {
             throw fields.error(at: "principal", "principal must have no space before the name")
         }
         var rules: Set<AclBinding> = []

@@ -76,4 +76,7 @@ extension Principal {
         guard principal.type == "User" || principal.type == "Group", !principal.name.isEmpty else { return nil }
         self = principal
     }
+
+    /// Whether it was written like `User: a`. A denial for that would be for the user " a", and so deny nobody.
+    package var hasSpaceBeforeName: Bool { name.text.hasPrefix(" ") }
 }

@@ -76,6 +76,11 @@ def test_a_denial_of_any_group_wins(broker):
     assert [run(broker, question + more).returncode for more in ("", " --member-of guests")] == [0, 1]
 
 
+def test_a_denial_with_a_space_before_the_name_is_refused(broker):
+    assert "no space before the name" in run(broker, "acl deny 'User: eve' reader orders").stderr
+    assert "eve" not in call(broker, "acl list")
+
+
 def test_kafkas_filters_leave_subjects_alone_and_doctor_finds_rules_that_match_nothing(broker):
     call(broker, "acl grant ANONYMOUS admin --cluster --subject 'com.shop.*'")
     mistake = {

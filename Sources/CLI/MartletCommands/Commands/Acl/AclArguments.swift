@@ -95,6 +95,12 @@ struct AclRuleArguments: ParsableArguments {
     var topics: [String]
     @OptionGroup(title: "Other resources") var scope: AclScopeOptions
 
+    /// The rules that are to be added. `rules` also gives those that are written wrongly, so that they can be revoked.
+    func newRules(_ permission: AclPermission) throws -> [AclBinding] {
+        guard !principal.hasSpaceBeforeName else { throw ValidationError("WHO must have no space before the name") }
+        return try rules(permission)
+    }
+
     func rules(_ permission: AclPermission) throws -> [AclBinding] {
         let host = try scope.ruleHost()
         return try scope.resources(topics: topics).flatMap { resource -> [AclBinding] in

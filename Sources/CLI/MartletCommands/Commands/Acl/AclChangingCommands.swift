@@ -29,7 +29,7 @@ struct AclGrantCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        let rules = try arguments.rules(.allow)
+        let rules = try arguments.newRules(.allow)
         try ClusterSession.run(connection) { session in
             session.add(rules, output) {
                 if arguments.role == .reader, !arguments.topics.isEmpty, arguments.scope.group.isEmpty {
@@ -56,7 +56,7 @@ struct AclDenyCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        let rules = try arguments.rules(.deny)
+        let rules = try arguments.newRules(.deny)
         try ClusterSession.run(connection) { session in
             session.add(rules, output) { session.noteIfUnknown(arguments.principal) { session.finish() } }
         }
