@@ -188,6 +188,20 @@ def test_a_source_that_cannot_be_imported(broker):
     assert absent.returncode == 1 and "--from-config" in absent.stderr
 
 
+def test_a_dry_run_with_errors_says_what_the_same_command_would_do(broker, make_broker):
+    settings = secured.AUTHORIZER | {"allow.everyone.if.no.acl.found": "true"}
+    source = make_broker("source", settings=settings).start()
+    clients.create_topic(source, "t")
+    # The topic can be seen, but not read.
+    call(source, "acl", "grant", "ANONYMOUS", "describe-configs", "t")
+    call(source, "acl", "grant", "ANONYMOUS", "describe", "t")
+    arguments = ["import", "--from", source.address]
+    assert "Fix the errors above" in run(broker, *arguments, "--dry-run", status=1).stdout
+    assert "Without --dry-run the import begins" in run(broker, *arguments, "--dry-run", "--force").stdout
+    call(broker, *arguments, "--force")
+    assert "Nothing was changed. The import exists." in run(broker, *arguments, "--dry-run").stdout
+
+
 def test_the_original_of_a_mirrored_topic_at_the_source_is_not_to_be_deleted(broker, tmp_path):
     clients.create_topic(broker, "t")
     with brokers.Martlet(tmp_path / "source", {}) as source:

@@ -66,8 +66,7 @@ struct ImportCommand: ParsableCommand {
         session.write(
             output.choose(list.diagnosis.text(session.terminal.outputStyle) + "\n", object: list.diagnosis.json))
         if dryRun {
-            let outlook = isClear ? "Without --dry-run the import begins." : "Fix the errors above before the import."
-            if !output.json { session.write("Nothing was changed. \(outlook)\n") }
+            if !output.json { session.write("Nothing was changed. \(outlook(on: facts, isClear: isClear))\n") }
             return session.finish(isClear ? .success : .failure)
         }
         if let status = facts.status {
@@ -84,6 +83,13 @@ struct ImportCommand: ParsableCommand {
         session.mirrorSession().create(facts.mirror) { status in
             set(list.transfer.changes[...], session) { show(status, session) }
         }
+    }
+
+    /// What the same command would do without `--dry-run`.
+    private func outlook(on facts: ImportFacts, isClear: Bool) -> String {
+        if facts.status != nil { return "The import exists." }
+        if isClear || force { return "Without --dry-run the import begins." }
+        return "Fix the errors above before the import."
     }
 
     /// One by one, because a broker that refuses one setting of a request refuses all.
