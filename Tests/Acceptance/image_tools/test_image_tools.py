@@ -241,14 +241,19 @@ def test_a_property_without_effect_is_named(tools, broker):
     assert "no effect in Martlet's image: retries" in tools.run(f"{producer} --message-send-max-retries 3").stderr
 
 
+def create_unreplicated_topic(broker, name, leaders):
+    """`leaders` has the id of each partition's only broker."""
+    assignments = [{"partitionIndex": index, "brokerIds": [leader]} for index, leader in enumerate(leaders)]
+    topic = {"name": name, "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}
+    Raw(broker).call("CreateTopics", 5, topics=[topic], timeoutMs=30_000)
+
+
 @pytest.mark.nightly
 def test_a_partition_without_a_leader_holds_up_no_other(tools, tmp_path):
     settings = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.replication.factor": 3}
     with Cluster(tmp_path / "cluster", settings) as cluster:
         running, _, stopped = cluster.brokers
-        assignments = [{"partitionIndex": 0, "brokerIds": [1]}, {"partitionIndex": 1, "brokerIds": [3]}]
-        topic = {"name": "t", "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}
-        Raw(running).call("CreateTopics", 5, topics=[topic], timeoutMs=30_000)
+        create_unreplicated_topic(running, "t", leaders=[1, 3])
         martlet("produce", "t", "--partition", "0", broker=running, input="tea\n", status=0)
         # The client's own limit for a lookup is 60 seconds.
         consume = f"kafka-console-consumer --bootstrap-server {running.address} --topic t --from-beginning"
@@ -263,9 +268,7 @@ def test_a_partition_without_a_leader_holds_up_no_other(tools, tmp_path):
 def test_a_reset_that_a_missing_broker_prevents_is_a_failure(tools, tmp_path):
     with Cluster(tmp_path / "cluster", {"offsets.topic.replication.factor": 3}) as cluster:
         running, _, stopped = cluster.brokers
-        assignments = [{"partitionIndex": 0, "brokerIds": [3]}]
-        topic = {"name": "t", "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}
-        Raw(running).call("CreateTopics", 5, topics=[topic], timeoutMs=30_000)
+        create_unreplicated_topic(running, "t", leaders=[3])
         reset = f"kafka-consumer-groups --bootstrap-server {running.address} --group g --topic t"
         reset += " --reset-offsets --to-earliest --execute"
         tools.run(reset)
