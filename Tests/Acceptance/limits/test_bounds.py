@@ -17,6 +17,7 @@ from testkit.hostile import (
     MIB,
     ONE,
     THOUSAND,
+    Bystander,
     Memory,
     Peer,
     attack,
@@ -87,13 +88,25 @@ def array_frames(request, version):
             yield request.frame(version, {path: count(declared, compact) + element * real})
 
 
+def send_array_frames(broker, request):
+    for version in versions_of(request):
+        for frame in array_frames(request, version):
+            with Peer(broker) as peer:
+                peer.call(frame)
+
+
 def test_arrays_of_counts_without_sense(broker):
-    with attack(broker, "counts of arrays"):
+    """Each API is measured alone. Shards give freed memory back only from time to time, so the peak of all APIs
+    together would depend on when they did.
+    """
+    bystander = Bystander(broker)
+    with Memory(broker, "counts of arrays") as all_requests:
         for request in served(broker):
-            for version in versions_of(request):
-                for frame in array_frames(request, version):
-                    with Peer(broker) as peer:
-                        peer.call(frame)
+            with Memory(broker, f"counts of arrays in {request.name}") as memory:
+                send_array_frames(broker, request)
+            assert memory.growth < ONE, request.name
+    bystander.finish()
+    all_requests.settles(KEPT)
 
 
 def test_lengths_without_sense(broker):
