@@ -26,10 +26,20 @@ public struct AclsImage: Sendable, Equatable {
 
     /// The patterns of anybody's rules that cover a resource, the narrowest first.
     public func patterns(covering type: ResourceType, _ name: Name) -> [ResourcePattern] {
+        var covering: [ResourcePattern] = []
+        func addIfUsed(_ pattern: ResourcePattern) {
+            if patterns[pattern] != nil { covering.append(pattern) }
+        }
+        addIfUsed(ResourcePattern(type, name))
         let bytes = name.text.utf8
-        let prefixes = prefixLengths.keys.filter { $0 <= bytes.count }.sorted(by: >)
-            .compactMap { String(bytes.prefix($0)) }.map { ResourcePattern(type, Name($0), .prefixed) }
-        return ([ResourcePattern(type, name)] + prefixes + [ResourcePattern(type, "*")]).filter { patterns[$0] != nil }
+        let lengths = prefixLengths.keys.filter { $0 <= bytes.count }
+        for length in lengths.sorted(by: >) {
+            // A prefix that ends inside a character is no text, so no rule has it.
+            guard let prefix = String(bytes.prefix(length)) else { continue }
+            addIfUsed(ResourcePattern(type, Name(prefix), .prefixed))
+        }
+        addIfUsed(ResourcePattern(type, "*"))
+        return covering
     }
 
     public mutating func apply(_ record: AclRecord) {

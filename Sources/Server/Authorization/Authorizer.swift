@@ -75,7 +75,9 @@ public struct Authorizer: Sendable {
     }
 
     private func apply(_ requester: Requester, _ operation: AclOperation, _ resource: Resource) -> Ruling {
-        let (patterns, principals) = (acls.patterns(covering: resource.type, resource.name), requester.principals)
+        let patterns = acls.patterns(covering: resource.type, resource.name)
+        guard !patterns.isEmpty else { return allowsUnguarded ? .unguarded : .nothingAllows }
+        let principals = requester.principals
         var allowing: AclBinding?
         for pattern in patterns {
             for principal in principals {
@@ -85,7 +87,7 @@ public struct Authorizer: Sendable {
                 }
             }
         }
-        return allowing.map(Ruling.rule) ?? (patterns.isEmpty && allowsUnguarded ? .unguarded : .nothingAllows)
+        return allowing.map(Ruling.rule) ?? .nothingAllows
     }
 
     /// Whether there is any topic, existing or not, to which the requester may write. That is enough to get a producer
