@@ -13,7 +13,7 @@ enum DeleteGroupsHandler {
             DeleteGroupsRequest.self, maximumElements: context.limits.topics)
         let groups = body.groupsNames.lastOfEach { Name($0) }
         context.respond(
-            via: manager, groups: groups, GroupOperation.deleteGroup, needs: .delete,
+            via: manager, groups: groups, command: GroupOperation.deleteGroup, needs: .delete,
             row: { (reply) -> ErrorCode? in if case .deleteGroup(let error) = reply { error } else { nil } },
             failed: { $1 },
             response: { errors in

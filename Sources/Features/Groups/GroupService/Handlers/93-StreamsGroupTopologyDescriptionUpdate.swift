@@ -8,9 +8,9 @@ import MartletMetadata
 /// StreamsGroupTopologyDescriptionUpdate, version 0 (KIP-1331). Like a heartbeat, it needs the permission to read the
 /// group.
 enum StreamsGroupTopologyDescriptionUpdateHandler {
-    /// For the nodes, and the names in their lists. This is several times as much as a real description that can be
-    /// stored has, so that the sender of a larger one gets an error, and not a closed connection.
-    private static let maximumElements = 50_000
+    /// For the nodes, and the names in their lists. A real description that can be stored has about half as many, so
+    /// the sender of a somewhat larger one gets an error, and not a closed connection. More would take too long to read.
+    private static let maximumElements = 25_000
 
     static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         typealias Response = StreamsGroupTopologyDescriptionUpdateResponse

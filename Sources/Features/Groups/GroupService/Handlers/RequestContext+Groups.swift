@@ -12,6 +12,9 @@ import MartletPartitions
 import MartletRuntime
 
 extension RequestContext {
+    /// A response with more groups is encoded in a tick of its own, because collecting them has taken about as long.
+    private static let mostRowsEncodedAtOnce = 1_000
+
     /// The client that sent the request, as groups remember it.
     var client: GroupClient {
         GroupClient(
@@ -47,7 +50,7 @@ extension RequestContext {
     ///     command.
     ///   - failed: makes the row of a group to which the client lacks the right, or that has no coordinator.
     func respond<Row, Response: KafkaResponse>(
-        via manager: GroupCoordinatorService, groups: [String], _ command: @escaping (String) -> GroupOperation,
+        via manager: GroupCoordinatorService, groups: [String], command: @escaping (String) -> GroupOperation,
         needs operation: AclOperation,
         row: @escaping (GroupReply) -> Row?, failed: @escaping (String, ErrorCode) -> Row,
         response: @escaping ([Row]) -> Response
@@ -72,7 +75,10 @@ extension RequestContext {
         makeRow: @escaping (Item, _ completion: @escaping (Row) -> Void) -> Void
     ) {
         let respond: (Response) -> Void = respondLater()
-        let rows = ResultCollector<Row>(count: items.count) { respond(response($0)) }
+        let rows = ResultCollector<Row>(count: items.count) { rows in
+            guard rows.count > Self.mostRowsEncodedAtOnce else { return respond(response(rows)) }
+            shard.loop.scheduleInLaterTick { respond(response(rows)) }
+        }
         forEachInSlices(items) { index, item in
             if may(operation, on: .group(group(item))) {
                 makeRow(item) { rows.put($0, at: index) }
@@ -119,7 +125,7 @@ extension RequestContext {
         messages: [ErrorCode: String] = [:],
         into rows: WritableKeyPath<Response, [Row]>
     ) {
-        respond(via: manager, groups: groups.withFewRepeats, command, needs: .describe) {
+        respond(via: manager, groups: groups.withFewRepeats, command: command, needs: .describe) {
             (reply) -> Row? in
             guard var row = Row(reply) else { return nil }
             if let denial = denial(ofTopics: Set(row.topics)) { return Row(denial) { $0.groupId = row.groupId } }
