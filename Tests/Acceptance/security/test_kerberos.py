@@ -175,6 +175,24 @@ def test_rules_name_the_user(realm, shared):
         assert refusal(Peer(shared).log_in, initiator(cache_of(realm, principal))) == REFUSAL
 
 
+def test_each_listener_has_its_own_principal_and_rules(realm, tmp_path):
+    other_service = f"other/localhost@{REALM}"
+    other = SimpleNamespace(host="localhost", port=reserve_port())
+    broker = new_broker(tmp_path, realm.keytab, delegation_token_secret_key="key")
+    broker.settings["listeners"] += f",OTHER://{other.host}:{other.port}"
+    broker.settings |= {
+        "listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,OTHER:SASL_PLAINTEXT",
+        "listener.name.other.gssapi.sasl.jaas.config": keytab_entry(other_service, realm.keytab),
+        "listener.name.other.sasl.kerberos.service.name": "other",
+        "listener.name.other.sasl.kerberos.principal.to.local.rules": "RULE:[1:guest-$1]",
+    }
+    with broker:
+        assert user_of(Peer(broker).log_in(initiator(realm.ann))) == "ann"
+        assert user_of(Peer(other).log_in(initiator(realm.ann, other_service))) == "guest-ann"
+        assert refusal(Peer(broker).present_ticket, initiator(realm.ann, other_service)) == REFUSAL
+        assert refusal(Peer(other).present_ticket, initiator(realm.ann)) == REFUSAL
+
+
 def test_a_client_logs_in_again_as_the_same_user(realm, tmp_path):
     with new_broker(tmp_path, realm.keytab, connections_max_reauth_ms=600_000) as broker:
         peer = Peer(broker).log_in(initiator(realm.ann))
