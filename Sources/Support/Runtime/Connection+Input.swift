@@ -202,7 +202,9 @@ extension Connection {
     }
 
     func discardInput() {
-        if let buffer = input.frame { eventLoop.retire(buffer) }
+        // No handler has seen an incomplete frame, so it need not last until the tick ends. If it did, hundreds of peers could
+        // close in one tick, and others would take their share of the budget while their buffers were still there.
+        if let buffer = input.frame { eventLoop.recycle(buffer) }
         if let buffer = input.backlog { eventLoop.retire(buffer) }
         input.frame = nil
         input.backlog = nil

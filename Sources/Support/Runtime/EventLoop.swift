@@ -279,8 +279,13 @@ public final class EventLoop {
         scratch.reset()
         if discarded?.isSmall == false { discarded = nil }
         guard !retired.isEmpty else { return }
-        for buffer in retired { inputBuffers.recycle(buffer) }
+        for buffer in retired { recycle(buffer) }
         retired.clear()
+    }
+
+    /// Takes back an input buffer to which nothing refers any more.
+    func recycle(_ buffer: InputBuffer) {
+        inputBuffers.recycle(buffer)
         // Kept buffers are not charged to the budget, and every event loop has some.
         if memory.isHalfUsed { inputBuffers.removeAll() }
         watchKeptBuffers()
