@@ -241,7 +241,7 @@ def planted_bugs():
 
 def simulations():
     seconds, first = setting("SIMULATION_SECONDS", 15), os.environ["MARTLET_SEED"]
-    # A seed that has begun is finished. One of `slowMirrors` was seen to take 385 s of the processor.
+    # A seed that has begun is finished. One of `slowMirrors` was seen to take 800 s of the processor.
     for model in listed_by(f"{SIMULATORS}/Simulate", "list"):
         yield Command(
             f"simulate-{model}", f"{SIMULATORS}/Simulate", model, first, f"{seconds}s", timeout=1800 + 2 * seconds
