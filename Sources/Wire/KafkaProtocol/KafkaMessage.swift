@@ -54,6 +54,7 @@ public protocol KafkaElement: Sendable {
 }
 
 extension Int8: KafkaElement {
+    /// - Throws: if the value is truncated.
     public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int8 {
         try cursor.int8()
     }
@@ -62,6 +63,7 @@ extension Int8: KafkaElement {
 }
 
 extension Int16: KafkaElement {
+    /// - Throws: if the value is truncated.
     public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int16 {
         try cursor.int16()
     }
@@ -70,6 +72,7 @@ extension Int16: KafkaElement {
 }
 
 extension Int32: KafkaElement {
+    /// - Throws: if the value is truncated.
     public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int32 {
         try cursor.int32()
     }
@@ -78,6 +81,7 @@ extension Int32: KafkaElement {
 }
 
 extension Int64: KafkaElement {
+    /// - Throws: if the value is truncated.
     public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> Int64 {
         try cursor.int64()
     }
@@ -86,6 +90,7 @@ extension Int64: KafkaElement {
 }
 
 extension UUID: KafkaElement {
+    /// - Throws: if the value is truncated.
     public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> UUID {
         try cursor.uuid()
     }
@@ -94,9 +99,11 @@ extension UUID: KafkaElement {
 }
 
 extension String: KafkaElement {
+    /// - Throws: if the string is null, truncated, too long or not UTF-8.
     public static func read(from cursor: inout ByteCursor, compact: Bool) throws(DecodeError) -> String {
         try cursor.string(compact: compact)
     }
+    /// - Throws: `tooLong` above 32,767 bytes.
     public func write(into writer: inout ByteWriter, compact: Bool) throws(EncodeError) {
         try writer.write(self, compact: compact)
     }

@@ -46,6 +46,7 @@ public struct NodeEndpoint: Equatable, KafkaStructure {
         self.rack = rack
     }
 
+    /// - Throws: if the bytes are truncated or malformed.
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         nodeId = try cursor.int32()
         host = try cursor.string(compact: true)
@@ -54,6 +55,7 @@ public struct NodeEndpoint: Equatable, KafkaStructure {
         try cursor.skipTaggedFields()
     }
 
+    /// - Throws: `tooLong` if a string has more than 32,767 bytes.
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         writer.write(nodeId)
         try writer.write(host, compact: true)

@@ -110,6 +110,7 @@ public struct FetchResponsePartition: Sendable {
 }
 
 extension FetchResponsePartition.AbortedTransaction: KafkaStructure {
+    /// - Throws: if the bytes are truncated or malformed.
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         producerId = try cursor.int64()
         firstOffset = try cursor.int64()

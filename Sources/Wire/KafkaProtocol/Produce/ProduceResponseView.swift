@@ -40,6 +40,7 @@ public struct ProduceResponseView {
         public let partitions: WireSequence<ProduceResponsePartition>
 
         /// - Throws: if the bytes are truncated or malformed.
+        /// - Throws: if the bytes are truncated or malformed.
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             let compact = version >= 9
             (name, topicId) = try cursor.topic(version: version, compact: compact)
@@ -80,6 +81,7 @@ extension ProduceResponsePartition: WireElement {
 }
 
 extension ProduceResponsePartition.RecordError: KafkaStructure {
+    /// - Throws: if the bytes are truncated or malformed.
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         let compact = version >= 9
         batchIndex = try cursor.int32()
@@ -87,6 +89,7 @@ extension ProduceResponsePartition.RecordError: KafkaStructure {
         if compact { try cursor.skipTaggedFields() }
     }
 
+    /// - Throws: `tooLong` if a string has more than 32,767 bytes.
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         let compact = version >= 9
         writer.write(batchIndex)
