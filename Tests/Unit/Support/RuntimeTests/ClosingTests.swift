@@ -125,22 +125,29 @@ import Testing
         #expect(client.receiveEnd())
     }
 
+    /// Input that arrives after the close resets the connection. So the response is larger than a socket's buffers, which
+    /// keeps the server from closing before the client reads. The second frame is small enough to arrive at once.
     @Test func closingAfterFlushSendsEverythingFirst() throws {
+        let responseBytes = 20_000_000
+        let responses = Reports<Int>()
         let server = try TestServer { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { _ in
-                connection.respond(pattern(3_000_000))
+                connection.respond(pattern(responseBytes))
                 connection.close(afterFlush: true)
                 connection.respond([1])
+                responses.report(responseBytes)
                 return .consumed
             }
             return handler
         }
         defer { server.stop() }
         let client = try TestClient(port: server.port)
+        try client.send(frame([0]) + frame([1]))
+        #expect(responses.next() == responseBytes)
         // What follows the first frame is not delivered any more, nor does it harm the response.
-        try client.send(frame([0]) + frame(pattern(100_000)))
-        #expect(try client.receiveFrame() == pattern(3_000_000))
+        try client.send(frame(pattern(20_000)))
+        #expect(try client.receiveFrame() == pattern(responseBytes))
         #expect(client.receiveEnd())
     }
 
