@@ -262,7 +262,7 @@ let clusterTargets: [Target] = [
         "Cluster/Controller",
         [
             "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Metadata", "Mirroring", "RegularExpressions", "SASL",
+            "MartletConfiguration", "Metadata", "Mirroring", "RegularExpressions", "SASL", "TextFormats",
         ]),
     tests(
         "Cluster/Controller",
@@ -379,7 +379,7 @@ let featuresTargets: [Target] = [
         [
             "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "GroupCoordinator",
             "GroupService", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
-            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Records",
+            "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Quotas", "Records",
             "Replication", "Runtime", "ShareDelivery", "TextFormats",
         ]),
     tests("Features/Shares/ShareDelivery", ["Bytes", "KafkaMessages", "KafkaProtocol", "Records"]),

@@ -29,7 +29,7 @@ public struct BrokerRegistration: Sendable {
 
     public init(
         brokerId: NodeID, incarnationId: UUID, endpoints: [BrokerEndpoint], rack: String? = nil,
-        features: [SupportedFeature] = FinalizedFeatures.supported, logDirectories: [UUID]
+        features: [SupportedFeature] = FinalizedFeatures.supported + [SettingAuthors.feature], logDirectories: [UUID]
     ) {
         self.brokerId = brokerId
         self.incarnationId = incarnationId

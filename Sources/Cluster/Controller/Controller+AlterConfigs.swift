@@ -7,9 +7,11 @@ import MartletMetadata
 extension Controller {
     /// Changes single settings of resources. Each resource succeeds or fails on its own.
     ///
-    /// - Parameter loggers: changes the levels of this broker's loggers, which are not stored.
+    /// - Parameters:
+    ///   - user: the sender, for `SettingAuthors`; nil for the broker itself.
+    ///   - loggers: changes the levels of this broker's loggers, which are not stored.
     public func incrementalAlterConfigs(
-        _ request: IncrementalAlterConfigsRequest,
+        _ request: IncrementalAlterConfigsRequest, from user: ActingUser? = nil,
         loggers: ([IncrementalAlterConfigsRequest.AlterableConfig]) throws(ControllerError) -> Void
     ) -> ControllerResult<IncrementalAlterConfigsResponse> {
         var result = ControllerResult(reply: IncrementalAlterConfigsResponse())
@@ -22,7 +24,7 @@ extension Controller {
             }
             let failure = attempt(changes, of: named, repeated) { () throws(ControllerError) in
                 guard named.isLoggers else {
-                    try alter(named, by: changes, keepingOthers: true, in: &update)
+                    try alter(named, by: changes, from: user, keepingOthers: true, in: &update)
                     return
                 }
                 try named.checkNode(nodeId)
@@ -35,7 +37,11 @@ extension Controller {
     }
 
     /// Replaces all settings of resources. Settings that the request does not name return to their defaults.
-    public func alterConfigs(_ request: AlterConfigsRequest) -> ControllerResult<AlterConfigsResponse> {
+    ///
+    /// - Parameter user: the sender, for `SettingAuthors`; nil for the broker itself.
+    public func alterConfigs(
+        _ request: AlterConfigsRequest, from user: ActingUser? = nil
+    ) -> ControllerResult<AlterConfigsResponse> {
         var result = ControllerResult(reply: AlterConfigsResponse())
         var update = SettingsUpdate(self)
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
@@ -43,7 +49,7 @@ extension Controller {
             let named = NamedResource(resource.resourceType, resource.resourceName)
             let changes = resource.configs.map { SettingChange(name: $0.name, operation: 0, value: $0.value) }
             let failure = attempt(changes, of: named, repeated) { () throws(ControllerError) in
-                try alter(named, by: changes, keepingOthers: false, in: &update)
+                try alter(named, by: changes, from: user, keepingOthers: false, in: &update)
             }
             result.reply.responses.append(.init(named, failure))
         }
@@ -67,11 +73,19 @@ extension Controller {
     }
 
     private func alter(
-        _ named: NamedResource, by changes: [SettingChange], keepingOthers: Bool, in update: inout SettingsUpdate
+        _ named: NamedResource, by changes: [SettingChange], from user: ActingUser?, keepingOthers: Bool,
+        in update: inout SettingsUpdate
     ) throws(ControllerError) {
         let resource = try named.resource(nodeId, image)
-        var after = keepingOthers ? image.configuration(of: resource) : [:]
+        let before = image.configuration(of: resource)
+        var after = keepingOthers ? before : [:]
         for change in changes { try change.apply(to: &after, of: resource.kind) }
+        if resource.kind == .group {
+            try SettingAuthors.refuseKeys(in: changes)
+            // AlterConfigs has to repeat every setting that should stay, so that says nothing about its sender's intent.
+            let repeated = keepingOthers ? changes.map(\.name) : []
+            SettingAuthors.record(storableAuthor(user), in: &after, before: before, repeated: repeated)
+        }
         try update.replace(resource, by: after)
     }
 }

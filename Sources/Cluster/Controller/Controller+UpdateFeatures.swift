@@ -77,7 +77,7 @@ extension Controller {
     }
 
     /// Names a broker that does not support a level. Stopped brokers count too, because they could not register again.
-    private func problemOfOtherBrokers(withLevel level: Int16, of name: String) -> String? {
+    func problemOfOtherBrokers(withLevel level: Int16, of name: String) -> String? {
         // The other registrations of a broker that is alone remain from an earlier `node.id`.
         guard image.isShared else { return nil }
         for broker in image.brokers.values.sorted(by: { $0.id < $1.id }) {

@@ -17,8 +17,8 @@ enum AlterConfigsHandler {
             return controller.alterConfigs(stored).records
         }
         guard let refused else { return }
-        context.decide { [body] controller, _ in
-            controller.alterConfigs(body)
+        context.decide { [body, user = context.actingUser] controller, _ in
+            controller.alterConfigs(body, from: user)
         } amend: {
             $0.responses += refused
         }

@@ -37,8 +37,8 @@ enum IncrementalAlterConfigsHandler {
                 isTrial: body.validateOnly, completion: respondLater(change.name, body, context))
         }
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
-        context.decide { [body] controller, _ in
-            controller.incrementalAlterConfigs(body) { changes throws(ControllerError) in
+        context.decide { [body, user = context.actingUser] controller, _ in
+            controller.incrementalAlterConfigs(body, from: user) { changes throws(ControllerError) in
                 try BrokerLoggers(.shared).alter(changes, validateOnly: body.validateOnly)
             }
         } amend: { [body] response in

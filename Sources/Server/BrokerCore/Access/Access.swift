@@ -43,7 +43,7 @@ package final class Access {
     private(set) var listener: String
     private var isImpersonating = false
     private(set) lazy var host = peer.hostText
-    private lazy var requester = login.requester(at: peer)
+    private(set) lazy var requester = login.requester(at: peer)
     private var readable = GrantedTopics()
     private var writable = GrantedTopics()
     /// The generation of the rules that last allowed a fetch as a follower.

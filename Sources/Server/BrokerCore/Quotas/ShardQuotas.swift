@@ -43,7 +43,7 @@ package final class ShardQuotas {
     private var now: Int64 { loop.nowMs }
 
     /// Counts what a client used. Returns the milliseconds for which it has to pause.
-    func record(_ amount: Double, of quota: ClientQuota) -> Int64 {
+    package func record(_ amount: Double, of quota: ClientQuota) -> Int64 {
         let pauseMs = usage.record(amount, of: quota.key, limit: quota.limit, now: now)
         reportSoon()
         return pauseMs
@@ -69,7 +69,7 @@ package final class ShardQuotas {
     }
 
     /// Counts a throttle time sent to a client.
-    func throttled(_ key: QuotaKey, ms: Int64) { usage.throttled(key, ms: ms, now: now) }
+    package func throttled(_ key: QuotaKey, ms: Int64) { usage.throttled(key, ms: ms, now: now) }
 
     /// The most bytes that one fetch may return. With more, the client would exceed its quota even after the longest
     /// pause.

@@ -1,4 +1,5 @@
 import MartletAuthorization
+import MartletBytes
 import MartletController
 import MartletKafkaProtocol
 import MartletMetadata
@@ -6,6 +7,11 @@ import MartletRuntime
 
 extension RequestContext {
     package var access: Access { session.identity.access }
+
+    /// The client, for work that goes on after this request.
+    package var actingUser: ActingUser {
+        ActingUser(access.requester, clientID: Name(request.clientID), accounts: image.accounts)
+    }
 
     /// Whether the client may perform the operation. A refusal is audited.
     package func may(_ operation: AclOperation, on resource: Resource) -> Bool {
