@@ -61,7 +61,8 @@ extension Diagnosis {
             "\(letters) of share group \(queue.group.printable) cannot be written: \(queue.problem.printable)",
             why: "Their records stay unfinished and cannot be redriven, and retention may delete them meanwhile.",
             fix: """
-                repair the dead-letter topic, or name another in the group's errors.deadletterqueue.topic.name; \
+                give the user the permission or quota that is missing, repair the dead-letter topic, \
+                or name another in the group's errors.deadletterqueue.topic.name; \
                 the brokers try again every second
                 """)
     }

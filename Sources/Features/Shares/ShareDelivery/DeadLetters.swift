@@ -53,12 +53,18 @@ public struct DeadLetters: Sendable {
     private let letters: [(offset: Int64, range: InFlightRange)]
 
     /// Chooses the first records that wait for their dead letters. Returns nil if none does.
-    public init?(_ records: InFlightRecords, group: Name, source: TopicPartition, topicID: UUID) {
+    ///
+    /// - Parameter isIncluded: whether the records that have died for a reason may get their letters now.
+    public init?(
+        _ records: InFlightRecords, group: Name, source: TopicPartition, topicID: UUID,
+        where isIncluded: (DeadReason) -> Bool = { _ in true }
+    ) {
         self.group = group
         self.source = source
         self.topicID = topicID
         var letters: [(Int64, InFlightRange)] = []
-        for range in records.ranges where range.isArchiving {
+        for range in records.ranges {
+            guard case .archiving(let reason) = range.state, isIncluded(reason) else { continue }
             let room = Self.maximumLetters - letters.count
             for offset in range.offsets.prefix(room) { letters.append((offset, range)) }
         }

@@ -7,6 +7,9 @@ public enum DeadReason: Int64, Sendable {
     case beyondRetention = -5
     case unreadable = -6
 
+    /// Whether the group gives the record up without having delivered it to a worker.
+    public var isBeforeDelivery: Bool { self != .rejected && self != .deliveryLimit }
+
     /// The text for the record's dead letter. The first two are Kafka's (KIP-1191).
     public var message: String {
         switch self {

@@ -101,6 +101,14 @@ public struct InFlightRecords: Equatable, Sendable {
         return nil
     }
 
+    /// Whether a record that was never delivered waits for its dead letter.
+    public var hasUndeliveredDeadRecords: Bool {
+        ranges.contains { range in
+            guard case .archiving(let reason) = range.state else { return false }
+            return reason.isBeforeDelivery
+        }
+    }
+
     /// How many records are locked.
     public var acquiredCount: Int64 { count { $0.isAcquired } }
 

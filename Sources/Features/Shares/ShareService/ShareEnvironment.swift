@@ -16,6 +16,8 @@ final class ShareEnvironment {
     let controller: ControllerChannel
     let peers: Peers<ShareGroupService>
     let router: ShareRouter
+    let deadLetterAccess: DeadLetterAccess
+    let deadLetterQuotas: DeadLetterQuotas
     var settings: ShareSettings
     var counts = ShareCounts()
     var log = LimitedLogger(Logger(label: "group"), limit: 1)
@@ -28,6 +30,8 @@ final class ShareEnvironment {
         controller = shard.controllerChannel
         self.peers = peers
         router = ShareRouter(shard: shard, peers: peers)
+        deadLetterAccess = DeadLetterAccess(shard: shard)
+        deadLetterQuotas = DeadLetterQuotas(shard: shard)
         settings = ShareSettings(view)
     }
 

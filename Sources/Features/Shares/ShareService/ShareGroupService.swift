@@ -35,6 +35,7 @@ package final class ShareGroupService: ShardService {
         shard.environment.closeObservers.append { [sessions] in sessions.connectionClosed($0) }
         shard.loop.repeat(every: .seconds(10)) { [unowned self] in
             resumeIdleStates()
+            environment.deadLetterQuotas.removeEndedPauses()
             let states = groups.groups.running.values.flatMap { $0.machine?.sharesWithAddedPartitions ?? [] }
             deletionCheck.runRound(over: states, environment: environment)
         }
@@ -62,6 +63,7 @@ package final class ShareGroupService: ShardService {
     }
 
     package func metadataChanged(_ delta: ClusterDelta) {
+        if delta.aclsChanged { environment.deadLetterAccess.aclsChanged() }
         if delta.changedConfigurations.contains(where: { $0.kind != .topic }) { host.settingsChanged() }
         if !delta.changedBrokers.isEmpty { environment.router.brokersChanged() }
     }

@@ -78,7 +78,7 @@ final class ShareHost {
                 failed.append(SharedRecords(key: key, error: refused.error))
             case .success(let hosted):
                 guard let partition = open(hosted, for: order.member.group) else { continue }
-                partition.registerFetch(by: order.member, hasNewPartitions: order.hasNewPartitions)
+                partition.registerFetch(by: order.member, as: order.user, hasNewPartitions: order.hasNewPartitions)
                 opened.append(partition)
                 // A member with a session learns this from its heartbeats.
                 if partition.storage.isGroupOfOtherKind, order.member.isSessionless {

@@ -2,6 +2,7 @@ import MartletBrokerCore
 import MartletBugInjection
 import MartletBytes
 import MartletConfiguration
+import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLogStorage
@@ -39,6 +40,8 @@ final class SharePartition: PartitionSubscriber {
     /// Set while available records are being downloaded from the bucket. To wake a fetch for them would only make it wait
     /// again. Any change clears it.
     var awaitsDownload = false
+    /// The user of the last fetch.
+    private(set) var lastWorker: ActingUser?
     private var contenders = ShareContenders<ShareFetchID>()
     private let deadLetterWriter = DeadLetterWriter()
     private let scanners = LogScan.Purpose.allCases.map(LogScanner.init)
@@ -95,7 +98,8 @@ final class SharePartition: PartitionSubscriber {
     /// 1. The last member leaves, and the state stays loaded here.
     /// 2. The group is reset, and the coordinator's notification is lost.
     /// 3. A member joins. Without the check it would get records from the old position.
-    func registerFetch(by member: ShareMember, hasNewPartitions: Bool) {
+    func registerFetch(by member: ShareMember, as user: ActingUser, hasNewPartitions: Bool) {
+        lastWorker = user
         let isClaimInDoubt: Bool
         if let session = member.session {
             let isNewMember = contenders.register(member.id, session: session, now: now)
@@ -274,7 +278,7 @@ final class SharePartition: PartitionSubscriber {
 
     /// No worker has seen such a record, so without a dead letter nobody else would know why it is gone.
     private func warnIfUndelivered(_ reason: DeadReason) {
-        guard reason != .rejected, reason != .deliveryLimit else { return }
+        guard reason.isBeforeDelivery else { return }
         warn(
             "a share group without a dead-letter topic gives up a record that it has not delivered",
             reason: reason.message)

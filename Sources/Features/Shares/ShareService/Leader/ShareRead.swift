@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletController
 import MartletKafkaProtocol
 import MartletLogStorage
 import MartletPartitions
@@ -17,6 +18,7 @@ struct ShareFetchID: Equatable, Sendable {
 struct ShareFetchOrder: Sendable {
     let id: ShareFetchID
     let member: ShareMember
+    let user: ActingUser
     var partitions: [PartitionKey] = []
     var demand: Acquisition.Demand
     /// The room in the response. The first batch is sent even if it is larger.

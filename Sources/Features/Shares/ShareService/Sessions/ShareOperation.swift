@@ -173,7 +173,7 @@ final class ShareOperation {
     private func beginFetch(_ fetch: ShareRequest.Fetch, hasNewPartitions: Bool, listsAllPartitions: Bool) {
         let id = service.makeFetchID()
         order = ShareFetchOrder(
-            id: id, member: session.member, demand: fetch.demand, remainingBytes: fetch.maxBytes,
+            id: id, member: session.member, user: session.owner, demand: fetch.demand, remainingBytes: fetch.maxBytes,
             hasNewPartitions: hasNewPartitions, skipsGaps: fetch.skipsGaps)
         missingBytes = fetch.minBytes
         session.fetchesUnderWay += 1

@@ -1,5 +1,6 @@
 import MartletBrokerCore
 import MartletBytes
+import MartletController
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
@@ -25,7 +26,7 @@ package final class ShareSessionCounts: Sendable {
 /// The partitions that a member fetches from this broker (KIP-932).
 final class ShareSession {
     let member: ShareMember
-    fileprivate let owner: Principal
+    let owner: ActingUser
     /// The epoch that the next request must have.
     fileprivate var epoch: Int32 = 1
     /// The partitions to fetch from. They take turns at being the first, so that a busy one starves no other.
@@ -37,7 +38,7 @@ final class ShareSession {
     /// How many of its fetches have no response yet.
     var fetchesUnderWay = 0
 
-    fileprivate init(_ member: ShareMember, owner: Principal) {
+    fileprivate init(_ member: ShareMember, owner: ActingUser) {
         self.member = member
         self.owner = owner
     }
@@ -89,7 +90,7 @@ final class ShareSessions {
         let added = request.fetch == nil ? [] : request.partitions.map(\.key)
         if request.isSessionless {
             // This session is not registered, and lasts only for the request.
-            let session = ShareSession(key, owner: context.principal)
+            let session = ShareSession(key, owner: context.actingUser)
             let hasNewPartitions = session.update(adding: added, forgetting: [])
             return (session, hasNewPartitions)
         }
@@ -147,7 +148,7 @@ final class ShareSessions {
         }
         let connection = context.session.identity.ordinal
         let member = ShareMember(group: key.group, id: key.id, session: connection)
-        let session = ShareSession(member, owner: context.principal)
+        let session = ShareSession(member, owner: context.actingUser)
         if let earlier {
             remove(earlier)
             session.known = earlier.known.mapValues { _ in false }
@@ -163,7 +164,9 @@ final class ShareSessions {
     private func advance(_ key: ShareMember, for request: ShareRequest, principal: Principal) throws(ShareError)
         -> ShareSession
     {
-        guard let session = sessions[key], session.owner == principal else { throw ShareError(.shareSessionNotFound) }
+        guard let session = sessions[key], session.owner.principal == principal else {
+            throw ShareError(.shareSessionNotFound)
+        }
         guard request.sessionEpoch == session.epoch || request.closesSession else {
             throw ShareError(.invalidShareSessionEpoch)
         }

@@ -17,6 +17,8 @@ import MartletShareDelivery
 /// 1. The records are stored as archiving. Otherwise a crash could deliver a record again that has a dead letter.
 /// 2. Their letters are committed to the dead-letter topic.
 /// 3. The records are finished. After a crash before that is stored, the next leader repeats the letters.
+///
+/// Each batch needs a `DeadLetterClearance`: before any work is done for it, and again before it is sent.
 final class DeadLetterWriter {
     enum State {
         case idle
@@ -34,12 +36,23 @@ final class DeadLetterWriter {
     /// Begins to write the letters of the first records that wait for one.
     func writeNextBatch(of partition: SharePartition, to topic: String) {
         precondition(state == .idle, "two batches at a time would have the same letters")
+        guard let records = partition.records else { return }
+        let clearance = DeadLetterClearance(for: partition, topic: topic)
+        if let problem = clearance.problemOfAllRecords() { return backOff(because: problem, in: partition) }
+
+        // Undelivered records that have to wait do not hold up the letters of the others.
+        let problemOfUndelivered = records.hasUndeliveredDeadRecords ? clearance.problemOfUndeliveredRecords() : nil
         let hosted = partition.hosted
-        guard let records = partition.records,
-            let letters = DeadLetters(records, group: partition.group, source: hosted.id, topicID: hosted.topicID)
-        else { return }
+        let letters = DeadLetters(records, group: partition.group, source: hosted.id, topicID: hosted.topicID) {
+            !$0.isBeforeDelivery || problemOfUndelivered == nil
+        }
+        guard let letters else {
+            if let problemOfUndelivered { backOff(because: problemOfUndelivered, in: partition) }
+            return
+        }
         state = .writing
-        let attempt = DeadLetterAttempt(partition: partition, letters: letters, topic: topic) { [self] outcome in
+        let attempt = DeadLetterAttempt(partition: partition, letters: letters, topic: topic, users: clearance.users) {
+            [self] outcome in
             switch outcome {
             case .written(let offsets): finish(offsets, in: partition)
             case .failed(let reason): backOff(because: reason, in: partition)
@@ -80,6 +93,8 @@ private struct DeadLetterAttempt {
     let partition: SharePartition
     let letters: DeadLetters
     let topic: String
+    /// Those whose quotas apply.
+    let users: [ActingUser]
     let completion: (Outcome) -> Void
 
     private var environment: ShareEnvironment { partition.environment }
@@ -94,10 +109,10 @@ private struct DeadLetterAttempt {
     }
 
     private func checkTopic() {
-        guard topic != partition.hosted.id.topic else {
-            return completion(.failed("the group reads its own dead-letter topic \(topic)"))
+        if environment.shouldCreate(deadLetterTopic: topic) {
+            if let problem = checkClearanceAgain() { return completion(.failed(problem)) }
+            environment.create(deadLetterTopic: topic, within: environment.deadLetterQuotas.mutationLimit(of: users))
         }
-        environment.createIfAllowed(deadLetterTopic: topic)
         if let problem = environment.problem(ofDeadLetterTopic: topic) {
             return completion(.failed(problem))
         }
@@ -137,8 +152,10 @@ private struct DeadLetterAttempt {
         }
         let index = partition.hosted.id.partition % Int32(entry.partitions.count)
         let destination = PartitionKey(topicID: entry.id, partition: index)
+        let largestBatch = min(
+            entry.configuration.maxMessageBytes, environment.deadLetterQuotas.largestBatch(of: users))
         let limits = DeadLetters.Limits(
-            copiesRecords: partition.rules.copiesRecords, maxMessageBytes: entry.configuration.maxMessageBytes,
+            copiesRecords: partition.rules.copiesRecords, maxMessageBytes: largestBatch,
             segmentBytes: entry.configuration.segmentBytes, requestBytes: environment.settings.maximumRequestBytes)
         let timestamp = environment.loop.wallClockMs
         environment.loop.run(
@@ -149,7 +166,14 @@ private struct DeadLetterAttempt {
         }
     }
 
+    /// While this attempt waited, a permission may have ended, or other partitions may have used up a quota.
+    private func checkClearanceAgain() -> String? {
+        DeadLetterClearance(for: partition, topic: topic).problemOfAllRecords()
+    }
+
     private func send(_ batch: DeadLetters.Batch, to key: PartitionKey) {
+        if let problem = checkClearanceAgain() { return completion(.failed(problem)) }
+        environment.deadLetterQuotas.charge(bytes: batch.bytes.count, to: users)
         let offsets = batch.offsets
         environment.router.send(.appendDeadLetters, group: partition.group, partition: key, payload: batch.bytes) {
             result in
@@ -185,8 +209,8 @@ extension ShareEnvironment {
 
     /// Returns why a topic cannot take dead letters, or nil if it can.
     ///
-    /// The broker writes without a user's permissions, so a topic has to opt in (KIP-1191).
-    fileprivate func problem(ofDeadLetterTopic name: String) -> String? {
+    /// Letters pass by the checks of a produce, so a topic has to opt in (KIP-1191).
+    func problem(ofDeadLetterTopic name: String) -> String? {
         guard mayBeDeadLetterTopic(name) else {
             return "the name \(name) does not begin with '\(settings.deadLetterPrefix)', or begins with '_'"
         }
@@ -203,14 +227,17 @@ extension ShareEnvironment {
         return nil
     }
 
-    fileprivate func createIfAllowed(deadLetterTopic name: String) {
-        guard settings.createsDeadLetterTopics, topics[name] == nil, mayBeDeadLetterTopic(name) else { return }
+    func shouldCreate(deadLetterTopic name: String) -> Bool {
+        settings.createsDeadLetterTopics && topics[name] == nil && mayBeDeadLetterTopic(name)
+    }
+
+    fileprivate func create(deadLetterTopic name: String, within limit: MutationLimit?) {
         let optIn = CreateTopicsRequest.CreatableTopicConfig(name: TopicKey.deadLetterQueue.name, value: "true")
         let topic = CreateTopicsRequest.CreatableTopic(
             name: name, numPartitions: -1, replicationFactor: -1, configs: [optIn])
         let request = CreateTopicsRequest(topics: [topic])
         // Nothing waits for the outcome: this attempt fails, and a later one finds the topic.
-        controller.decide(within: nil) { controller, random, permits in
+        controller.decide(within: limit) { controller, random, permits in
             controller.createTopics(request, using: &random, permits: permits)
         } completion: { [channel = controller] response, _ in
             for row in response.topics where row.errorCode != .none && row.errorCode != .topicAlreadyExists {
