@@ -157,6 +157,14 @@ def test_get_and_replay_leave_out_aborted_records(own):
     assert own.objects(f"replay {topic} {topic} --isolation read_uncommitted")[0]["records"] == 2
 
 
+def test_new_records_without_timestamps_are_neither_trimmed_nor_skipped(own):
+    topic = own.topic({"value": "new", "partition": 0, "timestamp": -1})
+    assert "deleted 0 records" in own.run(f"topic trim {topic} --before 7d").stdout
+    moves = own.objects(f"group reset-offsets g{topic} --topic {topic} --by-duration 7d")
+    assert {move["to"] for move in moves} == {0}
+    assert "deleted 1 record " in own.run(f"topic trim {topic} --before 2200-01-01T00:00:00Z").stdout
+
+
 def test_trim(cli):
     topic = cli.topic(*numbered(10))
     assert "ends at offset 3" in cli.run(f"topic trim {topic} --before-offset 4", status=1).stderr

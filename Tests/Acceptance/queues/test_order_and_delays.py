@@ -271,6 +271,14 @@ def test_a_time_that_cannot_be_kept_makes_a_dead_letter(broker, queue):
     assert sorted(found) == [0, 1, 2, 3] and all(text in found[job] for job, text in enumerate(expected))
 
 
+def test_a_job_without_a_timestamp_comes_at_the_time_of_its_header(broker, queue):
+    queue.set(DELAYS)
+    due = now_ms() + 500
+    http_api.send(queue.producer, "jobs", [{"value": "0", "timestamp": -1, "headers": [(DELIVER_AT, str(due))]}])
+    (job,) = take(broker, 1)
+    assert job["timestamp"] == -1 and now_ms() >= due
+
+
 def test_a_redrive_in_place_is_not_early(broker, queue):
     queue.set(DELAYS)
     add(queue, (0, None, now_ms() + 25 * HOUR), (1, None, "soon"))

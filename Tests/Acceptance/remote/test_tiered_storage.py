@@ -224,6 +224,17 @@ def test_an_expired_record_does_not_take_earlier_ones_without_timestamps(make_br
     assert values(broker, "events") == ["no timestamp", "expired"]
 
 
+def test_a_trim_by_time_keeps_new_records_without_timestamps(make_broker, backup):
+    broker = make_broker(settings=backup.settings | QUICK_CLEANING).start()
+    create_topic(broker, "events", **TIERED)
+    old = int(time.time() * 1_000) - 3 * DAY_MS
+    for value, timestamp in [("old", old), ("no timestamp", -1), ("old again", old)]:
+        write_batch(broker, [value], timestamp=timestamp)
+    offload(broker)
+    call(broker, "topic", "trim", "events", "--before", "1d", "--yes")
+    assert values(broker, "events") == ["no timestamp", "old again"]
+
+
 def test_a_bucket_that_is_away_never_looks_like_an_empty_log(tiered_broker, backup):
     broker = tiered_broker
     produce(broker, "events", numbers(0, 10))

@@ -106,7 +106,7 @@ extension ClusterSession {
             case .earliest: "the beginning"
             case .latest: "the end"
             case .offset(let offset): "offset \(offset)"
-            case .timestamp, nil: "what --from says"
+            case .timestamp, .notOlderThan, nil: "what --from says"
             }
         return "\(position): continuing at \(start)"
     }

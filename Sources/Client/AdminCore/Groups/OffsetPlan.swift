@@ -214,7 +214,7 @@ extension GroupAdmin {
         look(up: .earliest) { earliest in
             look(up: .latest) { latest in
                 guard case .time(let time) = target else { return finish(earliest, latest, [:]) }
-                look(up: .timestamp(time)) { finish(earliest, latest, $0) }
+                look(up: .notOlderThan(time)) { finish(earliest, latest, $0) }
             }
         }
     }

@@ -22,10 +22,29 @@ extension Client {
         isolationLevel: IsolationLevel = .readUncommitted, timeout: Interval? = nil, waitsForPartitions: Bool = true,
         completion: @escaping ([TopicPartition: Result<ListedOffset, ClientError>]) -> Void
     ) {
-        let lookup = OffsetLookup(
-            client: self, wanted: wanted, isolationLevel: isolationLevel, waitsForPartitions: waitsForPartitions,
-            deadline: loop.now + (timeout ?? configuration.callTimeout), completion: completion)
-        lookup.start()
+        typealias Results = [TopicPartition: Result<ListedOffset, ClientError>]
+        let deadline = loop.now + (timeout ?? configuration.callTimeout)
+        func lookUp(_ positions: [TopicPartition: StartPosition], then next: @escaping (Results) -> Void) {
+            let lookup = OffsetLookup(
+                client: self, wanted: positions, isolationLevel: isolationLevel, waitsForPartitions: waitsForPartitions,
+                deadline: deadline, completion: next)
+            lookup.start()
+        }
+        // If no record is as late as a time, the result is the log's end. That end has to be from before the search:
+        //
+        // 1. The search finds no record of the last week.
+        // 2. A producer writes a record.
+        // 3. The end is looked up, and a trim up to there deletes the new record.
+        lookUp(wanted.mapValues { $0.isTime ? .latest : $0 }) { ends in
+            let times = wanted.filter { partition, position in position.isTime && (try? ends[partition]?.get()) != nil }
+            guard !times.isEmpty else { return completion(ends) }
+            lookUp(times) { searches in
+                let results = ends.merging(searches) { end, search in
+                    if case .success(let found) = search, found.offset < 0 { end } else { search }
+                }
+                completion(results)
+            }
+        }
     }
 
     /// Looks up the same position in each partition. It fails if it does for any of them.
@@ -128,6 +147,7 @@ private final class OffsetLookup {
                 wanted.partitionIndex = partition.partition
                 wanted.currentLeaderEpoch = client.metadata.partition(partition)?.leaderEpoch ?? -1
                 wanted.timestamp = open[partition]?.listTimestamp ?? StartPosition.latest.listTimestamp
+                if case .notOlderThan = open[partition] { wanted.usesWriteTimes = true }
                 return wanted
             }
             request.topics.append(entry)
@@ -160,14 +180,8 @@ private final class OffsetLookup {
             return failed(
                 partition, ClientError(partitionResponse.errorCode, doing: "looking up an offset of \(partition)"))
         }
-        if partitionResponse.offset < 0, case .timestamp? = open[partition] {
-            // No record is that late: reading starts behind the last.
-            open[partition] = .latest
-        } else {
-            settle(
-                partition,
-                .success(ListedOffset(offset: partitionResponse.offset, timestamp: partitionResponse.timestamp)))
-        }
+        let listed = ListedOffset(offset: partitionResponse.offset, timestamp: partitionResponse.timestamp)
+        settle(partition, .success(listed))
     }
 
     private func failed(_ partition: TopicPartition, _ error: ClientError) {
@@ -198,12 +212,14 @@ private final class OffsetLookup {
 }
 
 extension StartPosition {
-    /// The special or real timestamp that ListOffsets knows.
+    /// The special or real timestamp that ListOffsets knows. A time before 1970 must not become a special one.
     fileprivate var listTimestamp: Int64 {
         switch self {
         case .latest, .offset: -1
         case .earliest: -2
-        case .timestamp(let milliseconds): milliseconds
+        case .timestamp(let milliseconds), .notOlderThan(let milliseconds): max(milliseconds, 0)
         }
     }
+
+    fileprivate var isTime: Bool { listTimestamp >= 0 }
 }

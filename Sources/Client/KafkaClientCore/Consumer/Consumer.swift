@@ -94,7 +94,7 @@ public final class Consumer {
         switch start {
         case .offset(let offset) where leaderEpoch >= 0: history.restart(at: offset, leaderEpoch: leaderEpoch)
         case .offset: break
-        case .earliest, .latest, .timestamp: history.restart()
+        case .earliest, .latest, .timestamp, .notOlderThan: history.restart()
         }
         positions[partition] = PartitionPosition(
             phase: .unpositioned(start), generation: makeGeneration(), backoff: client.configuration.backoff,

@@ -141,6 +141,8 @@ enum ListOffsetsHandler {
             completion(row(index, at: firstOffsetToUpload(of: local), in: local))
         case Special.maxTimestamp:
             local.tiering.findRecordWithMaxTimestamp { completion(row(index, found: $0, before: end)) }
+        case let timestamp where wanted.usesWriteTimes:
+            local.tiering.findRecord(notOlderThan: timestamp) { completion(row(index, found: $0, before: end)) }
         default:
             local.tiering.findRecord(atOrAfter: wanted.timestamp) { completion(row(index, found: $0, before: end)) }
         }

@@ -17,9 +17,10 @@ struct CleanedSegment: ~Copyable {
     private static var syncInterval: Int { Threshold.compactionSync.isSmall ? 1_024 : 8 << 20 }
 
     init(
-        baseOffset: Int64, createdAt: Int64, _ place: LogLocation, indexInterval: Int, bufferSize: Int
+        baseOffset: Int64, timesOf original: Segment, _ place: LogLocation, indexInterval: Int, bufferSize: Int
     ) throws(FileError) {
-        segment = Segment(baseOffset: baseOffset, createdAt: createdAt)
+        segment = Segment(baseOffset: baseOffset, createdAt: original.createdAt)
+        segment.lastModified = original.lastModified
         self.place = place
         self.indexInterval = indexInterval
         self.bufferSize = bufferSize

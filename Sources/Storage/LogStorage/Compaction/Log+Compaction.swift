@@ -141,12 +141,13 @@ extension Log {
 }
 
 extension SegmentSet {
-    /// The smallest first timestamp of the sealed segments that have records from `offset` on; nil if none has a
-    /// timestamp.
+    /// The smallest first timestamp of the sealed segments that have records from `offset` on; nil if there are
+    /// none. A segment that begins without a timestamp counts from its creation.
     fileprivate mutating func earliestTimestamp(from offset: Int64, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
         var earliest: Int64?
         for index in segments.indices.dropLast() where segments[index].nextOffset > offset {
-            guard let time = try segments[index].loadFirstTimestamp(place, mode), time > 0 else { continue }
+            guard let first = try segments[index].loadFirstTimestamp(place, mode) else { continue }
+            let time = first > 0 ? first : segments[index].createdAt
             earliest = min(earliest ?? time, time)
         }
         return earliest

@@ -38,7 +38,7 @@ struct SegmentCleaner: ~Copyable {
         let place = compaction.place
         do {
             var target = try CleanedSegment(
-                baseOffset: first.baseOffset, createdAt: last.createdAt, place,
+                baseOffset: first.baseOffset, timesOf: last, place,
                 indexInterval: compaction.configuration.indexIntervalBytes, bufferSize: options.bufferBytes)
             var isChanged = group.count > 1
             for segment in group {

@@ -43,6 +43,7 @@ extension Log {
         if origin != .replication { placed.assign(baseOffset: baseOffset, partitionLeaderEpoch: leaderEpoch.rawValue) }
         prepareStaging(for: placed.header, now: now)
         stage(placed, marker: marker)
+        segments.active.lastModified = now
         return .appended(
             AppendedBatch(
                 baseOffset: baseOffset, lastOffset: placed.header.lastOffset, maxTimestamp: placed.header.maxTimestamp))

@@ -124,9 +124,7 @@ extension Log {
     /// Compares the time indexes that `enforceRetention` relies on with the records: it never deletes a segment by time
     /// without that. To be called and awaited before it.
     public func confirmTimes(now: Int64) -> LogQueryResult<Void> {
-        guard configuration.cleanupPolicy.contains(.delete), configuration.retentionMs >= 0,
-            segments.segments.first?.isSealed == true
-        else { return .ready(()) }
+        guard configuration.cleanupPolicy.contains(.delete), configuration.retentionMs >= 0 else { return .ready(()) }
         let (limit, overflow) = now.subtractingReportingOverflow(configuration.retentionMs)
         if overflow { return .ready(()) }
         return consult { (segments, mode) throws(ReadFailure) in try segments.confirmTimes(before: limit, mode) }

@@ -52,7 +52,7 @@ extension Log {
 private typealias DataRecord = (timestamp: Int64, batch: RecordBatchHeader)
 
 extension SegmentSet {
-    fileprivate mutating func first(
+    mutating func first(
         atOrAfter timestamp: Int64, from start: Int64, _ epochs: LeaderEpochCache, _ mode: ReadMode
     ) throws(ReadFailure) -> TimestampedOffset? {
         for index in index(containing: start)..<segments.count {
@@ -234,10 +234,13 @@ extension Segment {
 }
 
 extension SegmentSet {
-    /// Confirms the largest timestamps of the oldest segments, up to the first one that retention by time would keep.
+    /// Confirms the `retentionTimestamp` of the oldest segments, up to the first one that retention by time would keep.
     mutating func confirmTimes(before limit: Int64, _ mode: ReadMode) throws(ReadFailure) {
-        for index in segments.indices.dropLast() {
-            try segments[index].confirmNewestTime(place, mode)
+        for index in segments.indices {
+            if segments[index].isSealed { try segments[index].confirmNewestTime(place, mode) }
+            if segments[index].maxTimestamp < limit, segments[index].lastModified >= limit {
+                try segments[index].findMissingTimestamps(place, mode)
+            }
             if segments[index].retentionTimestamp >= limit { return }
         }
     }

@@ -113,7 +113,7 @@ struct ProducerState: Sendable {
     /// - Returns: the forgotten producers.
     mutating func evictIfFull(for producer: Int64) -> [(id: Int64, entry: ProducerEntry?)] {
         guard entries.count >= ProducerState.capacity, entries[producer] == nil else { return [] }
-        let silent = entries.lazy.filter { $0.value.transactionStart == nil }.map { ($0.value.lastTimestamp, $0.key) }
+        let silent = entries.lazy.filter { $0.value.transactionStart == nil }.map { ($0.value.silentSince, $0.key) }
             .sorted(by: <).prefix(ProducerState.capacity / 8).map(\.1)
         let forgotten = silent.map { ($0, entries[$0]) }
         forget(silent)
@@ -155,7 +155,12 @@ struct ProducerState: Sendable {
     }
 
     /// Forgets producers that have been silent for `limit` milliseconds and have no transaction open.
+    ///
+    /// If a producer's last batch has no timestamp, its silence counts from the first call that sees it. Otherwise it
+    /// would be forgotten at once, and its next retry would be stored a second time.
     mutating func expire(now: Int64, after limit: Int64) {
+        entries.replaceMissingTimestamps(by: now)
+        revertedEntries.replaceMissingTimestamps(by: now)
         let (oldest, overflow) = now.subtractingReportingOverflow(limit)
         if overflow { return }
         revertedEntries = revertedEntries.filter { $0.value.lastTimestamp > oldest }
@@ -198,7 +203,17 @@ extension ProducerState {
     }
 }
 
+extension [Int64: ProducerEntry] {
+    fileprivate mutating func replaceMissingTimestamps(by now: Int64) {
+        let affected = filter { $0.value.lastTimestamp < 0 && $0.value.transactionStart == nil }
+        for id in affected.keys { self[id]?.lastTimestamp = now }
+    }
+}
+
 extension ProducerEntry {
+    /// A producer without a timestamp has written since the last `expire`, so it counts among the newest.
+    fileprivate var silentSince: Int64 { lastTimestamp < 0 ? .max : lastTimestamp }
+
     /// Whether a batch that starts with this sequence is the next one.
     fileprivate func accepts(sequence: Int32, epoch batchEpoch: Int16) -> Bool {
         if epoch == -1 { return true }

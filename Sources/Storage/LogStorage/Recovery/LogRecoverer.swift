@@ -224,6 +224,8 @@ extension LogRecoverer {
         if let status {
             segment.size = status.size
             segment.createdAt = status.modified
+            segment.lastModified = status.modified
+            segment.areMissingTimestampsKnown = segment.isEmpty
         }
         segment.writtenSize = segment.size
         segment.allocatedSize = segment.size

@@ -19,6 +19,8 @@ struct Segment: Sendable {
     var reservedSize: Int64 = 0
     /// Milliseconds since 1970; the rolling age of a segment without timestamps counts from here.
     var createdAt: Int64
+    /// The time of the last append, in milliseconds since 1970. Recovery takes the file's time of modification.
+    var lastModified: Int64
     /// The timestamp of the first batch.
     var firstTimestamp: Int64?
     /// The largest timestamp and the last offset of the first batch that has it; -1 where there is none.
@@ -26,6 +28,10 @@ struct Segment: Sendable {
     var maxTimestampOffset: Int64 = -1
     /// False while `maxTimestamp` and its offset come from the time index and were not compared with the batches.
     var isNewestTimeConfirmed = true
+    /// The base offset of the first batch that is known to lack a timestamp.
+    var firstOffsetWithoutTimestamp: Int64?
+    /// False while the batches from before the segment was opened have not been searched for missing timestamps.
+    var areMissingTimestampsKnown = true
     var bytesSinceIndexEntry = 0
 
     var offsetIndex = OffsetIndex()
@@ -61,6 +67,7 @@ struct Segment: Sendable {
         self.baseOffset = baseOffset
         nextOffset = baseOffset
         self.createdAt = createdAt
+        lastModified = createdAt
     }
 
     var isEmpty: Bool { size == 0 }
@@ -80,9 +87,12 @@ struct Segment: Sendable {
         return overflow ? .max : end
     }
 
-    /// The time by which retention judges the segment: the largest timestamp, or the time of creation if no record has
-    /// one.
-    var retentionTimestamp: Int64 { maxTimestamp >= 0 ? maxTimestamp : createdAt }
+    /// The time by which retention judges the segment: that of its newest batch. A batch without a timestamp counts as
+    /// written at `lastModified`.
+    var retentionTimestamp: Int64 {
+        let hasAllTimestamps = maxTimestamp >= 0 && firstOffsetWithoutTimestamp == nil
+        return hasAllTimestamps ? maxTimestamp : max(maxTimestamp, lastModified)
+    }
 
     func relative(_ offset: Int64) -> UInt32? { UInt32(exactly: offset - baseOffset) }
 }
@@ -94,6 +104,7 @@ extension Segment {
     mutating func add(_ header: RecordBatchHeader, at position: Int64, indexInterval: Int) {
         // A batch emptied by compaction still has the timestamp of its removed records in its header.
         if header.recordCount > 0 { trackTimestamp(header.maxTimestamp, at: header.lastOffset) }
+        if header.lacksTimestamp { trackMissingTimestamp(at: header.baseOffset) }
         if bytesSinceIndexEntry > indexInterval, let relativeOffset = relative(header.lastOffset),
             let position = UInt32(exactly: position)
         {

@@ -38,6 +38,8 @@ struct SegmentSet: Sendable {
             guard let index = index(of: learnt.baseOffset) else { continue }
             segments[index].verified.formUnion(learnt.verified)
             segments[index].firstTimestamp = segments[index].firstTimestamp ?? learnt.firstTimestamp
+            if let offset = learnt.firstOffsetWithoutTimestamp { segments[index].trackMissingTimestamp(at: offset) }
+            if learnt.areMissingTimestampsKnown { segments[index].areMissingTimestampsKnown = true }
             for range in learnt.damage where !segments[index].damage.contains(range) {
                 segments[index].damage.append(range)
             }

@@ -28,8 +28,8 @@ public struct LogSummary: Sendable {
     /// The first offset of the oldest open transaction; nil if none is open.
     public var firstUnstableOffset: Int64? { producers.firstUnstableOffset }
 
-    /// Forgets the producers that have no transaction open, and whose last timestamp is not after this one.
-    public mutating func removeProducers(silentSince timestamp: Int64) { producers.expire(now: timestamp, after: 0) }
+    /// Forgets the producers that have no transaction open, and have been silent for `limit` milliseconds.
+    public mutating func expireProducers(now: Int64, after limit: Int64) { producers.expire(now: now, after: limit) }
 
     /// Forgets the leader epochs that have no record from this offset on.
     public mutating func removeEpochs(before offset: Int64) { epochs.truncate(before: offset) }

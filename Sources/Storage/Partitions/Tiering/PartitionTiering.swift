@@ -147,6 +147,16 @@ extension PartitionTiering {
         }
     }
 
+    /// Finds the first record of the whole log that is not known to be older than `timestamp`; nil if all are. A record
+    /// without a timestamp has the age that retention gives it.
+    public func findRecord(notOlderThan timestamp: Int64, completion: @escaping SearchCompletion) {
+        searchDisk(log.firstOffset(notOlderThan: timestamp), failed: completion) { local in
+            searchBucket(for: .firstRecordNotOlder(than: timestamp), reaching: timestamp) { remote in
+                completion(remote.map { $0 ?? local })
+            }
+        }
+    }
+
     /// Finds the first record of the whole log with the largest timestamp; nil if no record has a timestamp.
     public func findRecordWithMaxTimestamp(completion: @escaping SearchCompletion) {
         searchDisk(log.maxTimestampOffset(), failed: completion) { local in

@@ -84,6 +84,7 @@ public struct ListOffsetsRequest: KafkaRequest {
         public var partitionIndex: Int32 = 0
         public var currentLeaderEpoch: Int32 = -1
         public var timestamp: Int64 = 0
+        public var usesWriteTimes: Bool = false
 
         public init() {}
 
@@ -91,10 +92,12 @@ public struct ListOffsetsRequest: KafkaRequest {
             partitionIndex: Int32 = 0,
             currentLeaderEpoch: Int32 = -1,
             timestamp: Int64 = 0,
+            usesWriteTimes: Bool = false,
         ) {
             self.partitionIndex = partitionIndex
             self.currentLeaderEpoch = currentLeaderEpoch
             self.timestamp = timestamp
+            self.usesWriteTimes = usesWriteTimes
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -102,7 +105,15 @@ public struct ListOffsetsRequest: KafkaRequest {
             partitionIndex = try cursor.int32()
             if version >= 4 { currentLeaderEpoch = try cursor.int32() }
             timestamp = try cursor.int64()
-            if compact { try cursor.skipTaggedFields() }
+            if compact {
+                try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                    switch tag {
+                    case 10000: usesWriteTimes = try field.bool()
+                    default: return false
+                    }
+                    return true
+                }
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -110,7 +121,15 @@ public struct ListOffsetsRequest: KafkaRequest {
             writer.write(partitionIndex)
             if version >= 4 { writer.write(currentLeaderEpoch) }
             writer.write(timestamp)
-            if compact { writer.writeUnsignedVarint(0) }
+            if compact {
+                let hasUsesWriteTimes = usesWriteTimes
+                writer.writeTagCount(hasUsesWriteTimes)
+                if hasUsesWriteTimes {
+                    let start = writer.beginTaggedField(10000)
+                    writer.write(usesWriteTimes)
+                    writer.insertSize(at: start)
+                }
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { version >= 6 ? 17 : version >= 4 ? 16 : 12 }

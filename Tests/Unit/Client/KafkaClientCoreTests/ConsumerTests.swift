@@ -99,6 +99,19 @@ struct ConsumerTests {
         #expect(reader.records.count == 3)
     }
 
+    @Test func aRecordThatIsWrittenDuringASearchByTimeIsNotSkipped() {
+        let (test, consumer, reader) = setUp()
+        var lookups = 0
+        test.broker.fault = { key in
+            guard key == .listOffsets else { return nil }
+            lookups += 1
+            if lookups == 2 { test.broker.append(batch(["new"], timestamp: 500), to: t0) }
+            return nil
+        }
+        consumer.assign(t0, from: .timestamp(400))
+        #expect(test.loop.run { reader.records == ["new"] })
+    }
+
     @Test func anOffsetOutsideTheLogIsAnErrorOrAReset() {
         let (test, consumer, reader) = setUp()
         test.broker.append(batch(["a", "b"]), to: t0)

@@ -55,9 +55,7 @@ struct TopicTrimCommand: ParsableCommand {
                 of: "all records of \(selection.argumentText)\(limit)", at: connection.bootstrap.argumentText)
         }
         try ClusterSession.run(connection) { session in
-            let position =
-                beforeOffset.map(StartPosition.offset) ?? before?.position(nowMs: session.eventLoop.wallClockMs)
-                ?? .latest
+            let position = newStart(nowMs: session.eventLoop.wallClockMs)
             session.admin.topics.planTrim(of: selection, before: { _ in position }) { result in
                 switch result {
                 case .failure(let error) where error.code == .broker(.offsetOutOfRange):
@@ -70,6 +68,12 @@ struct TopicTrimCommand: ParsableCommand {
                 }
             }
         }
+    }
+
+    private func newStart(nowMs: Int64) -> StartPosition {
+        if let beforeOffset { return .offset(beforeOffset) }
+        if let before { return .notOlderThan(before.milliseconds(nowMs: nowMs)) }
+        return .latest
     }
 
     private func show(_ moves: [OffsetMove], _ session: ClusterSession) {

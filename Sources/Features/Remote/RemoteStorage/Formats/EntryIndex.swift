@@ -19,8 +19,8 @@ struct EntryIndex: Sendable, Equatable {
     var blocks: [Block] = []
     /// The largest timestamp of the records, in milliseconds since 1970; -1 if none has any.
     var maxTimestamp: Int64 = -1
-    /// The time from which `retention.ms` counts: `maxTimestamp`, or else that of the upload. A page has that of its first
-    /// extent.
+    /// The time from which `retention.ms` counts: `maxTimestamp`, or that of the upload if a batch has no timestamp.
+    /// A page has that of its first extent.
     var retentionTimestamp: Int64 = 0
     /// Each transaction that begins before this offset has its marker in this entry or in an earlier one.
     var lastStableOffset: Int64 = 0

@@ -197,6 +197,8 @@ extension RemoteLogReader {
             switch search {
             case .firstRecord(let timestamp):
                 findRecord(atOrAfter: timestamp, in: pointer, from: start, completion: completion)
+            case .firstRecordNotOlder(let timestamp):
+                findRecord(notOlderThan: timestamp, in: pointer, from: start, completion: completion)
             case .maxTimestamp: findMaxTimestamp(in: pointer, from: start, completion: completion)
             case .approximateTimestamp: findApproximateTimestamp(in: pointer, at: start, completion: completion)
             }
@@ -237,6 +239,37 @@ extension RemoteLogReader {
                 searchBlock(block)
             }
             readBlocks(of: entry, from: start, completion: listed)
+        }
+        readEntries(of: pointer, from: start, completion: read)
+    }
+
+    /// Only the index of an extent covers records without a timestamp. So this search opens each page on its way, and reads
+    /// the blocks of the first extent that is recent enough one after the other.
+    private func findRecord(
+        notOlderThan timestamp: Int64, in pointer: RemotePointer, from start: Int64,
+        completion: @escaping SearchCompletion
+    ) {
+        let searchBlock = { [self] (block: BlockLocation) in
+            let read = orFail(completion) { [self] (bytes: [UInt8]) in
+                let found = bytes.withUnsafeBytes {
+                    RecordBatches($0).firstRecord(notOlderThan: timestamp, from: start)
+                }
+                if let found { return completion(.success(found)) }
+                findRecord(notOlderThan: timestamp, in: pointer, from: block.offsets.upperBound, completion: completion)
+            }
+            readBatches(of: block, completion: read)
+        }
+        let isRecent = { (extent: ManifestEntry) in extent.index.retentionTimestamp >= timestamp }
+        let read = orFail(completion) { [self] (entries: ArraySlice<ManifestEntry>) in
+            guard let entry = entries.first(where: { $0.kind == .page || isRecent($0) }) else {
+                return completion(.success(nil))
+            }
+            let expanded = orFail(completion) { [self] (extents: [ManifestEntry]) in
+                let blocks = extents.filter(isRecent).flatMap(\.blockLocations)
+                if let block = blocks.first(where: { $0.offsets.upperBound > start }) { return searchBlock(block) }
+                findRecord(notOlderThan: timestamp, in: pointer, from: entry.offsets.upperBound, completion: completion)
+            }
+            expand([entry], completion: expanded)
         }
         readEntries(of: pointer, from: start, completion: read)
     }

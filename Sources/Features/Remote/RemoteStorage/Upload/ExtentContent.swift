@@ -18,6 +18,7 @@ struct ExtentContent {
     private(set) var lastEpoch = LeaderEpoch.unknown
     /// Whether any offset of the range has no record.
     private(set) var hasGaps = false
+    private var lacksTimestamps = false
     private var index = EntryIndex()
     private var encodedAborts: [UInt8] = []
 
@@ -55,6 +56,7 @@ struct ExtentContent {
         index.blocks[last].endOffset = header.nextOffset
         index.blocks[last].size += size
         guard header.recordCount > 0 else { return }
+        if header.lacksTimestamp { lacksTimestamps = true }
         index.blocks[last].maxTimestamp = max(index.blocks[last].maxTimestamp, header.maxTimestamp)
         index.maxTimestamp = max(index.maxTimestamp, header.maxTimestamp)
     }
@@ -81,7 +83,8 @@ struct ExtentContent {
         }
         setAborts(aborted)
         index.lastStableOffset = summary.firstUnstableOffset ?? offsets.upperBound
-        index.retentionTimestamp = index.maxTimestamp >= 0 ? index.maxTimestamp : now
+        let hasAllTimestamps = index.maxTimestamp >= 0 && !lacksTimestamps
+        index.retentionTimestamp = hasAllTimestamps ? index.maxTimestamp : max(index.maxTimestamp, now)
     }
 
     /// Takes over what is known of the extents with the same records, which a merge replaces.

@@ -128,7 +128,7 @@ final class PartitionUpload {
     private func previousSummary(expiryClockMs: Int64) -> LogSummary {
         guard var summary = manifest?.summary else { preconditionFailure("a loaded manifest has a summary") }
         if let settings = cut.tiering {
-            summary.removeProducers(silentSince: expiryClockMs - settings.producerExpirationMs)
+            summary.expireProducers(now: expiryClockMs, after: settings.producerExpirationMs)
         }
         return summary
     }
@@ -137,7 +137,7 @@ final class PartitionUpload {
     func storeSummary() {
         guard var summary = summary.take() else { return }
         // Only replicas of a tiered partition begin with the summary. For any other, the open transactions are enough.
-        if cut.tiering == nil { summary.removeProducers(silentSince: .max) }
+        if cut.tiering == nil { summary.expireProducers(now: .max, after: 0) }
         summary.removeEpochs(before: target.lowerBound)
         manifest?.encodedSummary = summary.encoded
     }
@@ -200,6 +200,9 @@ final class PartitionUpload {
         if isTiered {
             let timestamps = manifest?.entries.map { max($0.index.maxTimestamp, $0.index.retentionTimestamp) }
             next.maxTimestamp = timestamps?.max() ?? -1
+            // The index of a page does not show when its later extents without timestamps were uploaded.
+            let hasPages = manifest?.entries.contains { $0.kind == .page } ?? false
+            if hasPages { next.maxTimestamp = max(next.maxTimestamp, previous.maxTimestamp) }
         }
         return PointerCommit(
             partition: partition.key, leaderEpoch: partition.leaderEpoch, previous: previous, next: next,

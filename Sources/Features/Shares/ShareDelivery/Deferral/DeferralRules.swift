@@ -49,7 +49,7 @@ public struct DelayRules: Equatable, Sendable {
 
     /// The later of the fixed delay's end and the header's time, without any limit; nil for a record with neither.
     func dueTime(of record: ScannedRecord) -> Int64? {
-        let fixedEnd = fixed > 0 ? record.timestamp + fixed : nil
+        let fixedEnd = fixed > 0 ? record.timestamp.map { $0 + fixed } : nil
         guard longest > 0, case .at(let requested) = record.requestedTime else { return fixedEnd }
         return max(fixedEnd ?? 0, requested)
     }
@@ -60,13 +60,16 @@ public struct DelayRules: Equatable, Sendable {
             return .never(.unreadable)
         case .invalid where longest > 0:
             return .never(.invalidTime)
-        case .at(let requested) where longest > 0 && requested - record.timestamp > longest:
-            return .never(.beyondLongestDelay)
         case .absent, .invalid, .at:
             break
         }
         guard let due = dueTime(of: record) else { return .immediately }
-        guard due - record.timestamp < retention else { return .never(.beyondRetention) }
+        // Without a timestamp, the length of the delay is unknown. That is no reason to give the record up.
+        guard let timestamp = record.timestamp else { return .at(due) }
+        if longest > 0, case .at(let requested) = record.requestedTime, requested - timestamp > longest {
+            return .never(.beyondLongestDelay)
+        }
+        guard due - timestamp < retention else { return .never(.beyondRetention) }
         return .at(due)
     }
 }

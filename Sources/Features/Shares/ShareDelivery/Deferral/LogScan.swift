@@ -22,8 +22,8 @@ struct ScannedRecord: Equatable, Sendable {
     static let latestTimestamp: Int64 = 1 << 60
 
     let offset: Int64
-    /// In milliseconds since 1970, from 0 to `latestTimestamp`.
-    var timestamp: Int64 = 0
+    /// In milliseconds since 1970, from 0 to `latestTimestamp`; nil if the record has none.
+    var timestamp: Int64?
     var key: KeyHash?
     var requestedTime = RequestedTime.absent
 }
@@ -125,7 +125,7 @@ public struct LogScan: Equatable, Sendable {
 extension ScannedRecord {
     fileprivate init(_ record: RecordView, at offset: Int64, timestamp: Int64) {
         self.offset = offset
-        self.timestamp = min(max(timestamp, 0), Self.latestTimestamp)
+        self.timestamp = timestamp < 0 ? nil : min(timestamp, Self.latestTimestamp)
         if let bytes = record.key {
             var hash = StableHash()
             hash.combine(bytes)

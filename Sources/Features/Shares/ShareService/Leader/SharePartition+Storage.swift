@@ -94,7 +94,7 @@ extension SharePartition {
             perform(storage.startOffsetFound(end))
         case .byDuration(let age):
             let timestamp = max(wall - age, 0)
-            hosted.tiering.findRecord(atOrAfter: timestamp) { [self] outcome in
+            hosted.tiering.findRecord(notOlderThan: timestamp) { [self] outcome in
                 if case .success(let found) = outcome {
                     let offset = min(found?.offset ?? end, end)
                     perform(storage.startOffsetFound(offset))

@@ -1,0 +1,71 @@
+import MartletBytes
+import MartletFiles
+import MartletRecords
+
+// A producer may give a record the timestamp -1, which means none. Such a record is not old: all that is known is that it
+// is no newer than the last write to its segment. Kafka uses that time if no record of the segment has a timestamp.
+// Martlet also uses it if some have one. Otherwise:
+//
+// 1. A segment gets one record with a timestamp, and from then on only records without.
+// 2. `retention.ms` later, the segment expires with the records of the last second.
+
+extension RecordBatchHeader {
+    /// Whether the batch's first record has no timestamp, or none of its records has one. The header does not show
+    /// whether a later record lacks it, so that record counts as being as old as its batch.
+    public var lacksTimestamp: Bool {
+        min(baseTimestamp, maxTimestamp) < 0 && recordCount > 0 && attributes.timestampType == .createTime
+    }
+}
+
+extension Log {
+    /// Like `offset(forTimestamp:)`, but it also stops at records without a timestamp that may have been written at
+    /// `timestamp` or later. The result then has the timestamp -1.
+    public func firstOffset(notOlderThan timestamp: Int64) -> LogQueryResult<TimestampedOffset?> {
+        let start = localStartOffset
+        let epochs = epochs
+        return consult { (segments, mode) throws(ReadFailure) in
+            let found = try segments.first(atOrAfter: timestamp, from: start, epochs, mode)
+            let earlier = start..<max(found?.offset ?? .max, start)
+            let offset = try segments.firstOffsetWithoutTimestamp(in: earlier, writtenSince: timestamp, mode)
+            guard let offset else { return found }
+            return TimestampedOffset(timestamp: -1, offset: offset, leaderEpoch: epochs.epoch(at: offset) ?? .unknown)
+        }
+    }
+}
+
+extension SegmentSet {
+    fileprivate mutating func firstOffsetWithoutTimestamp(
+        in offsets: Range<Int64>, writtenSince time: Int64, _ mode: ReadMode
+    ) throws(ReadFailure) -> Int64? {
+        for index in index(containing: offsets.lowerBound)..<segments.count {
+            guard segments[index].baseOffset < offsets.upperBound else { break }
+            guard segments[index].lastModified >= time else { continue }
+            try segments[index].findMissingTimestamps(place, mode)
+            if let first = segments[index].firstOffsetWithoutTimestamp, first < offsets.upperBound {
+                return max(first, offsets.lowerBound)
+            }
+        }
+        return nil
+    }
+}
+
+extension Segment {
+    mutating func trackMissingTimestamp(at offset: Int64) {
+        firstOffsetWithoutTimestamp = min(firstOffsetWithoutTimestamp ?? offset, offset)
+    }
+
+    /// Reads the headers of the batches, once after each opening of the segment. No index shows a missing timestamp.
+    mutating func findMissingTimestamps(_ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
+        if areMissingTimestampsKnown { return }
+        if mode == .cached { throw .needsDisk }
+        try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
+            var walker = BatchWalker(
+                try segment.openLog(place), mode, from: 0, to: segment.writtenSize, expectedOffset: segment.baseOffset,
+                offsetLimit: segment.offsetLimit, skipping: segment.damage)
+            while let header = try walker.next() {
+                if header.lacksTimestamp { return segment.trackMissingTimestamp(at: header.baseOffset) }
+            }
+        }
+        areMissingTimestampsKnown = true
+    }
+}
