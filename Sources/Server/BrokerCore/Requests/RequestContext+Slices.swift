@@ -2,6 +2,9 @@ import MartletKafkaProtocol
 import MartletRuntime
 
 extension RequestContext {
+    /// A response with more rows is encoded in a tick of its own, because collecting them has taken about as long.
+    private static let mostRowsEncodedAtOnce = 1_000
+
     /// Works on the rows of a busy request, for `EventLoop.timeSlice` in each tick, so that other clients are served in
     /// between. The time counts for the client's quota. If the connection closes, the remaining rows are dropped.
     ///
@@ -15,12 +18,7 @@ extension RequestContext {
         let sliceEnd = MonotonicTime.current() + EventLoop.timeSlice
         for index in first..<rows.count {
             guard index == first || MonotonicTime.current() < sliceEnd else {
-                shard.loop.scheduleInLaterTick {
-                    guard !session.isClosed else { return }
-                    session.usage.resumeTiming()
-                    forEachInSlices(rows, from: index, body, completion: completion)
-                    session.usage.pauseTiming()
-                }
+                continueInLaterTick { forEachInSlices(rows, from: index, body, completion: completion) }
                 return
             }
             body(index, rows[index])
@@ -48,13 +46,34 @@ extension RequestContext {
     package func respondInSlices<Row, RowResponse, Response: KafkaResponse>(
         _ rows: [Row], row: @escaping (Row) -> RowResponse, response: @escaping ([RowResponse]) -> Response
     ) {
-        let respond: (Response) -> Void = respondLater()
+        let respond = respondLater(withRows: response)
         var responses: [RowResponse] = []
         responses.reserveCapacity(rows.count)
         forEachInSlices(rows) { _, requested in
             responses.append(row(requested))
         } completion: {
-            respond(response(responses))
+            respond(responses)
+        }
+    }
+
+    /// Like `respondLater()`, for a response that may have many rows.
+    package func respondLater<Row, Response: KafkaResponse>(
+        withRows response: @escaping ([Row]) -> Response
+    ) -> ([Row]) -> Void {
+        let respond: (Response) -> Void = respondLater()
+        return { rows in
+            guard rows.count > Self.mostRowsEncodedAtOnce else { return respond(response(rows)) }
+            continueInLaterTick { respond(response(rows)) }
+        }
+    }
+
+    /// The time of `work` counts for the client's quota. It does not run if the connection has closed.
+    private func continueInLaterTick(_ work: @escaping () -> Void) {
+        shard.loop.scheduleInLaterTick {
+            guard !session.isClosed else { return }
+            session.usage.resumeTiming()
+            work()
+            session.usage.pauseTiming()
         }
     }
 }

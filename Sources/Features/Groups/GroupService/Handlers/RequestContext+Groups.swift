@@ -12,9 +12,6 @@ import MartletPartitions
 import MartletRuntime
 
 extension RequestContext {
-    /// A response with more groups is encoded in a tick of its own, because collecting them has taken about as long.
-    private static let mostRowsEncodedAtOnce = 1_000
-
     /// The client that sent the request, as groups remember it.
     var client: GroupClient {
         GroupClient(
@@ -74,11 +71,7 @@ extension RequestContext {
         failed: @escaping (Item, ErrorCode) -> Row, response: @escaping ([Row]) -> Response,
         makeRow: @escaping (Item, _ completion: @escaping (Row) -> Void) -> Void
     ) {
-        let respond: (Response) -> Void = respondLater()
-        let rows = ResultCollector<Row>(count: items.count) { rows in
-            guard rows.count > Self.mostRowsEncodedAtOnce else { return respond(response(rows)) }
-            shard.loop.scheduleInLaterTick { respond(response(rows)) }
-        }
+        let rows = ResultCollector<Row>(count: items.count, completion: respondLater(withRows: response))
         forEachInSlices(items) { index, item in
             if may(operation, on: .group(group(item))) {
                 makeRow(item) { rows.put($0, at: index) }
