@@ -1,4 +1,6 @@
 /// Collects results that arrive one by one, in the order in which they were requested.
+///
+/// It is inlinable so that other modules specialize it, since one request can have many thousands of rows.
 public final class ResultCollector<Value> {
     @usableFromInline var values: [Value?]
     @usableFromInline var outstanding: Int

@@ -33,7 +33,7 @@ package final class BrokerContext: Sendable {
     package let searches: BlockingPool
     /// Threads that check passwords, signatures and tickets.
     let logins: BlockingPool
-    /// For the listeners with GSSAPI, by their settings.
+    /// What checks the tickets on the listeners with GSSAPI.
     let kerberos: [KerberosAuthority]
     /// Threads that validate, decompress and recompress costly batches.
     let batchWorkers: BlockingPool
