@@ -42,19 +42,30 @@ public enum SchemaIdentifier: Hashable, Sendable, CustomStringConvertible {
 /// message indexes; then the payload. Everything before the payload may stand in a header instead.
 public struct FramedPayload {
     public let identifier: SchemaIdentifier
+    /// Whether the record has several headers for this part that differ. The last one counts here, as in Java.
+    package private(set) var hasConflictingHeaders = false
     /// Stands behind the identifier.
     private var cursor: ByteCursor
     /// The payload, if the identifier is in a header.
     private let separate: UnsafeRawBufferPointer?
 
+    /// Whether the identifier is in a header, and not before the payload.
+    package var isNamedInHeader: Bool { separate != nil }
+
     /// - Throws: if neither the bytes nor a header name a schema.
     public init(_ bytes: UnsafeRawBufferPointer, _ part: RecordPart, headers: RecordHeaders) throws(PayloadError) {
         var named: UnsafeRawBufferPointer?
+        var hasHeader = false
+        var hasConflict = false
         var remaining = headers.makeIterator()
         while let header = remaining.next() {
-            if header.key.elementsEqual(part.header.utf8) { named = header.value }
+            guard header.key.elementsEqual(part.header.utf8) else { continue }
+            if hasHeader, named.map(Array.init) != header.value.map(Array.init) { hasConflict = true }
+            hasHeader = true
+            named = header.value
         }
         try self.init(bytes, part, header: named)
+        hasConflictingHeaders = hasConflict
     }
 
     /// - Parameter named: the value of the record's last header with the name `part.header`.

@@ -75,6 +75,11 @@ public struct BatchValidator {
     private mutating func check(
         _ framed: FramedPayload, _ part: RecordPart, _ rule: SchemaValidation.Rule, _ known: inout Known?
     ) throws(PayloadError) {
+        // Confluent's deserializer for Python takes the first header, and that for Java the last.
+        guard !framed.hasConflictingHeaders else {
+            throw PayloadError(
+                "the record has several headers \(part.header) that differ, so readers would disagree on its schema")
+        }
         if known?.identifier != framed.identifier { known = try find(framed.identifier, part, rule) }
         guard let type = known?.type else { return }
         let (payload, indexes) = try framed.contents(as: type)
