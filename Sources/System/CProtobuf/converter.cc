@@ -97,7 +97,13 @@ public:
         const Descriptor *outermost = type(name);
         string payload;
         check(util::JsonToBinaryString(&resolver_, url(name), json, &payload));
-        return has_any_ ? rewritten(payload, outermost, Contents::bare, 0) : payload;
+        // The library's converter writes fields as the JSON has them. A serializer sorts and packs them, and leaves out
+        // defaults. A key has to have the serializer's bytes.
+        return rewritten(payload, outermost, Contents::bare, 0);
+    }
+
+    string comparable_form(const string &name, const string &payload) {
+        return rewritten(payload, type(name), Contents::wrapped, 0);
     }
 
 private:
@@ -197,6 +203,7 @@ struct martlet_protobuf_converter {
     string convert_here(const martlet::Conversion &wanted) {
         std::call_once(once, [&] { types.reset(new Types(files)); });
         if (wanted.direction == MARTLET_PROTOBUF_FROM_JSON) return types->from_json(wanted.type, wanted.input);
+        if (wanted.direction == MARTLET_PROTOBUF_TO_COMPARABLE_FORM) return types->comparable_form(wanted.type, wanted.input);
         return types->to_json(wanted.type, wanted.input, wanted.direction == MARTLET_PROTOBUF_TO_JSON_WITH_DEFAULTS);
     }
 

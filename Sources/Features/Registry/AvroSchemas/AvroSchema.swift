@@ -53,6 +53,12 @@ public struct AvroSchema: ParsedSchema {
         return resolver.incompatibilities()
     }
 
+    /// The decimals whose scale has changed, and the dates and times whose logical type has.
+    public func warnings(since earlier: AvroSchema) -> [String] {
+        var resolver = Resolver(reader: graph, writer: earlier.graph)
+        return resolver.changesOfUnits()
+    }
+
     public func recordName(messageIndexes: [Int]) -> String? { graph[graph.root].naming?.name.description }
 
     /// - Throws: if the payload is not a value of this schema.
@@ -75,6 +81,24 @@ public struct AvroSchema: ParsedSchema {
     public func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8] {
         var encoder = PayloadEncoder(graph)
         do { return try encoder.encode(value) } catch { throw error.located(in: graph) }
+    }
+
+    public func roundTrip(of payload: UnsafeRawBufferPointer, decodedAs value: JSON, messageIndexes: [Int]) -> RoundTrip
+    {
+        guard let copy = try? encode(value, messageIndexes: messageIndexes) else { return .lossy }
+        if copy.elementsEqual(payload) { return .sameBytes }
+        // Writers may split arrays into blocks, and pad decimals. One notation alone is ambiguous: the readable one shows
+        // a union's wrapper like a map, and the other one does not show the branch.
+        let isSame = [Notation.readable, .codable].allSatisfy { notation in
+            guard let original = json(of: payload, in: notation) else { return false }
+            return copy.withUnsafeBytes { json(of: $0, in: notation) } == original
+        }
+        return isSame ? .sameValue : .lossy
+    }
+
+    private func json(of payload: UnsafeRawBufferPointer, in notation: Notation) -> JSON? {
+        var decoder = PayloadDecoder(graph, payload: payload, steps: .max, notation)
+        return try? decoder.decode()
     }
 
     public func proposeSample(_ extent: SampleExtent, messageIndexes: [Int]) -> JSON? {

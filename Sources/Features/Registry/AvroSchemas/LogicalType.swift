@@ -48,6 +48,28 @@ enum LogicalType {
     }
 }
 
+extension AvroType {
+    /// What the stored number of a decimal, a date or a time stands for, in words; nil for other types.
+    var unit: String? {
+        switch logicalType {
+        case .decimal(let format): "a decimal with the scale \(format.scale)"
+        case .temporal(let format): "a " + Self.logicalTypeName(of: format)
+        case .uuid, .opaque, nil: nil
+        }
+    }
+
+    private static func logicalTypeName(of format: TemporalFormat) -> String {
+        func suffix(for unit: TemporalFormat.Unit) -> String {
+            unit == .milliseconds ? "millis" : unit == .microseconds ? "micros" : "nanos"
+        }
+        return switch format {
+        case .date: "date"
+        case .time(let unit): "time-" + suffix(for: unit)
+        case .timestamp(let unit, let isLocal): (isLocal ? "local-timestamp-" : "timestamp-") + suffix(for: unit)
+        }
+    }
+}
+
 /// The text of a UUID (RFC 9562).
 enum UUIDFormat {
     static func text(of bytes: some Sequence<UInt8>) -> String {
@@ -56,11 +78,13 @@ enum UUIDFormat {
         }.joined()
     }
 
+    /// Also takes the 32 digits without hyphens, which fastavro writes.
     static func bytes(from text: String) -> [UInt8]? {
-        guard text.utf8.count == 36 else { return nil }
+        let hasHyphens = text.utf8.count == 36
+        guard hasHyphens || text.utf8.count == 32 else { return nil }
         let digits = text.compactMap(\.hexDigitValue)
         guard digits.count == 32 else { return nil }
         let bytes = (0..<16).map { UInt8(digits[2 * $0] << 4 | digits[2 * $0 + 1]) }
-        return Self.text(of: bytes) == text.lowercased() ? bytes : nil
+        return !hasHyphens || Self.text(of: bytes) == text.lowercased() ? bytes : nil
     }
 }

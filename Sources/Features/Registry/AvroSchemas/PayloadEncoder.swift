@@ -46,6 +46,7 @@ struct PayloadEncoder {
             }
             payload.append(long: 0)
         default:
+            if notation == .fieldDefault { try checkPrecision(ofDefault: value, as: graph[id]) }
             switch graph[id].scalar(from: value, notation) {
             case .integer(let number): payload.append(long: number)
             case .sized(let bytes) where !graph.isBareBytes: payload.append(withLength: bytes)
@@ -79,6 +80,19 @@ struct PayloadEncoder {
                 throw error.inside(".\(field.name)")
             }
         }
+    }
+
+    /// The default of a decimal is given as bytes, which may hold more digits than a value is allowed to have.
+    private mutating func checkPrecision(ofDefault value: JSON, as type: AvroType) throws(ValueError) {
+        guard case .decimal(let format) = type.logicalType, format.isReadable, let bytes = value.bytes(as: nil) else {
+            return
+        }
+        // A change of base takes quadratic time, and a small value can leave out many fields.
+        guard budget.spend(bytes.count * bytes.count / 32) else { throw .tooLarge }
+        let text = try format.text(of: bytes)
+        guard format.bytes(from: text) == nil else { return }
+        throw ValueError(
+            "the schema's default \(value.excerpt) stands for \(text), which exceeds the precision \(format.precision)")
     }
 
     private func unexpected(_ value: JSON, for id: TypeID, _ notation: Notation) -> ValueError {

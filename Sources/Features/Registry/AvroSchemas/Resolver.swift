@@ -21,6 +21,10 @@ struct Resolver {
     private var namedBranches: [TypeID: NamedBranches] = [:]
     private var budget = Budget()
     private var depth = 0
+    /// The reader's fields that lead to the types that are being compared, with the outermost first.
+    private var enclosingFields: [ExactString] = []
+    /// Nil unless `changesOfUnits()` collects them.
+    private var unitChanges: [String]?
 
     init(reader: TypeGraph, writer: TypeGraph) {
         self.reader = reader
@@ -34,8 +38,25 @@ struct Resolver {
         }
     }
 
+    /// Describes the places where the reader takes the writer's numbers in another unit. Resolution ignores logical types.
+    mutating func changesOfUnits() -> [String] {
+        unitChanges = []
+        _ = try? compare(reader.root, writer.root)
+        return unitChanges ?? []
+    }
+
+    private mutating func noteChangeOfUnit(from written: TypeID, to read: TypeID) {
+        guard let count = unitChanges?.count, count < Limits.incompatibilities else { return }
+        guard let old = writer[written].unit, let new = reader[read].unit, old != new else { return }
+        let path = reader.path(enclosingFields.reversed().map { ".\($0)" })
+        unitChanges?.append(
+            "at \(path.prefix(Limits.nameLength)), \(old) becomes \(new); Avro does not convert the stored numbers, "
+                + "so a reader with one version can get wrong values from records of the other")
+    }
+
     private mutating func compare(_ read: TypeID, _ written: TypeID) throws(TooComplex) -> [Mismatch] {
         try require(depth < Limits.comparisonDepth && budget.spend())
+        noteChangeOfUnit(from: written, to: read)
         if Self.isReadable(writer[written].kind, as: reader[read].kind) { return [] }
         let pair = Pair(reader: read, writer: written)
         if let result = results[pair] { return result }
@@ -113,6 +134,8 @@ struct Resolver {
             if let match { return [Mismatch(.ambiguous(match.name, alias: alias), field.type, written)] }
             match = aliased
         }
+        enclosingFields.append(field.name)
+        defer { enclosingFields.removeLast() }
         if let match { return try compare(field.type, match.type) }
         return field.defaultValue == nil ? [Mismatch(.missingField(field.name), field.type, written)] : []
     }
@@ -136,11 +159,9 @@ struct Resolver {
     private mutating func candidates(in union: Union, _ id: TypeID, for type: AvroType) throws(TooComplex) -> [[TypeID]]
     {
         guard let name = type.naming?.name else {
-            return [
-                union.firstOfEachKind.filter {
-                    reader[$0].kind == type.kind || Self.isReadable(type.kind, as: reader[$0].kind)
-                }
-            ]
+            // A value is promoted only if the union lacks its own kind.
+            if let same = union.firstOfEachKind.first(where: { reader[$0].kind == type.kind }) { return [[same]] }
+            return [union.firstOfEachKind.filter { Self.isReadable(type.kind, as: reader[$0].kind) }]
         }
         let branches = if let known = namedBranches[id] { known } else { try index(union) }
         namedBranches[id] = branches

@@ -73,7 +73,7 @@ extension JSON {
         self = .string(String(decoding: bytes.map(UInt16.init), as: UTF16.self))
     }
 
-    fileprivate func bytes(as logicalType: LogicalType?) -> [UInt8]? {
+    func bytes(as logicalType: LogicalType?) -> [UInt8]? {
         switch logicalType {
         case .decimal(let format) where format.isReadable: return (stringValue ?? numberText).flatMap(format.bytes)
         case .uuid: return stringValue.flatMap(UUIDFormat.bytes)

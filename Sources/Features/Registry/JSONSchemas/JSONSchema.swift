@@ -62,6 +62,12 @@ public struct JSONSchema: ParsedSchema {
         return payload
     }
 
+    /// Only white space and escapes can change. Like `decode`, this does not validate the value.
+    public func roundTrip(of payload: UnsafeRawBufferPointer, decodedAs value: JSON, messageIndexes: [Int]) -> RoundTrip
+    {
+        value.serialized.elementsEqual(payload) ? .sameBytes : .sameValue
+    }
+
     public func proposeSample(_ extent: SampleExtent, messageIndexes: [Int]) -> JSON? {
         var sampler = Sampler(graph, extent: extent)
         return sampler.sample()

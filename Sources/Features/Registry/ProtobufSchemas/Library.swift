@@ -59,6 +59,11 @@ final class JSONConverter: @unchecked Sendable {
         try convert(json, MARTLET_PROTOBUF_FROM_JSON, message)
     }
 
+    /// Bytes that two payloads share if they have the same fields, including the unknown ones.
+    func comparableForm(of payload: [UInt8], as message: Message) throws(PayloadError) -> [UInt8] {
+        try convert(payload, MARTLET_PROTOBUF_TO_COMPARABLE_FORM, message)
+    }
+
     private func convert(
         _ input: [UInt8], _ direction: martlet_protobuf_direction, _ message: Message
     ) throws(PayloadError) -> [UInt8] {

@@ -56,6 +56,20 @@ public struct ProtobufSchema: ParsedSchema {
         Comparison(reader: model, writer: writer.model).incompatibilities()
     }
 
+    /// The messages that have another position among their siblings, and so other message indexes.
+    public func warnings(since earlier: ProtobufSchema) -> [String] {
+        let former = Dictionary(earlier.model.declared.map { ($0.message.localName, $0.indexes) }) { first, _ in first }
+        var found: [String] = []
+        for (message, indexes) in model.declared where found.count < Comparison.maximumCount {
+            guard let old = former[message.localName], old.last != indexes.last else { continue }
+            let successor = recordName(messageIndexes: old) ?? "a message that does not exist"
+            found.append(
+                "the message \(message.localName) moves from the position \(old) to \(indexes); a producer with the old file "
+                    + "and use.latest.version marks its records as \(successor), so add new messages after the others")
+        }
+        return found
+    }
+
     /// The fields of this file, at most 100, whose numbers an earlier version of their message reserves.
     ///
     /// `incompatibilities(withWriter:)` cannot tell this, because it does not know which schema came first: the same
@@ -101,6 +115,20 @@ public struct ProtobufSchema: ParsedSchema {
     /// - Throws: if the indexes name no message, or the value does not fit it.
     public func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8] {
         try converter.payload(of: value.serialized, as: model.messages[convertiblePosition(at: messageIndexes)])
+    }
+
+    /// JSON lacks unknown fields and extensions, and changes some well-known types, such as a `Value` that is NaN.
+    public func roundTrip(of payload: UnsafeRawBufferPointer, decodedAs value: JSON, messageIndexes: [Int]) -> RoundTrip
+    {
+        do {
+            let copy = try encode(value, messageIndexes: messageIndexes)
+            if copy.elementsEqual(payload) { return .sameBytes }
+            let message = try model.messages[position(at: messageIndexes)]
+            let original = try converter.comparableForm(of: Array(payload), as: message)
+            return try converter.comparableForm(of: copy, as: message) == original ? .sameValue : .lossy
+        } catch {
+            return .lossy
+        }
     }
 
     public func proposeSample(_ extent: SampleExtent, messageIndexes: [Int]) -> JSON? {

@@ -20,6 +20,11 @@ public protocol ParsedSchema: Sendable {
     /// The reasons why a reader with this schema cannot read all that a writer with the other one may write.
     func incompatibilities(withWriter writer: Self) -> [Incompatibility]
 
+    /// The changes since an earlier version that are compatible, but can make a reader take a record for something else.
+    ///
+    /// - Returns: at most 100 sentences, without capital or full stop.
+    func warnings(since earlier: Self) -> [String]
+
     /// The name that the record name strategies use: the full name of an Avro type or a Protobuf message, or the title
     /// of a JSON schema.
     func recordName(messageIndexes: [Int]) -> String?
@@ -39,6 +44,11 @@ public protocol ParsedSchema: Sendable {
     /// The payload for a value that a person wrote.
     func encode(_ value: JSON, messageIndexes: [Int]) throws(PayloadError) -> [UInt8]
 
+    /// What becomes of a payload if its JSON is encoded again.
+    ///
+    /// - Parameter value: what `decode` has returned for `payload`.
+    func roundTrip(of payload: UnsafeRawBufferPointer, decodedAs value: JSON, messageIndexes: [Int]) -> RoundTrip
+
     /// A value for `sample(messageIndexes:)`, which checks it; nil if none was found within a `SampleBudget`.
     func proposeSample(_ extent: SampleExtent, messageIndexes: [Int]) -> JSON?
 }
@@ -48,6 +58,8 @@ extension ParsedSchema {
 
     /// - Throws: never in this default implementation.
     public func validateAsNew() throws(SchemaError) {}
+
+    public func warnings(since earlier: Self) -> [String] { [] }
 
     /// For the kinds that take one pass over a payload.
     ///
@@ -59,6 +71,15 @@ extension ParsedSchema {
         try validate(payload, messageIndexes: messageIndexes)
         return true
     }
+}
+
+/// How a payload that was decoded and encoded again compares with the original.
+public enum RoundTrip: Sendable {
+    case sameBytes
+    /// Readers get the same value from other bytes, for example with other white space or another order of fields.
+    case sameValue
+    /// Something is lost or changed, or the JSON cannot be encoded.
+    case lossy
 }
 
 /// A schema that another one refers to.

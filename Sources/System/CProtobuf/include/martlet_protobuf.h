@@ -65,6 +65,8 @@ typedef enum martlet_protobuf_direction {
     /* Also with the fields that have their default value. */
     MARTLET_PROTOBUF_TO_JSON_WITH_DEFAULTS,
     MARTLET_PROTOBUF_FROM_JSON,
+    /* From a message to bytes that do not depend on the order or the packing of its fields. Unknown fields are kept. */
+    MARTLET_PROTOBUF_TO_COMPARABLE_FORM,
 } martlet_protobuf_direction;
 
 /* Converts a message of the type with this full name. If that fails, returns false, and the output is the reason. */

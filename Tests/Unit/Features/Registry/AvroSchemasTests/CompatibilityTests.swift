@@ -15,6 +15,28 @@ struct CompatibilityTests {
         }
     }
 
+    @Test(arguments: ["'type':'bytes'", "'type':'fixed','name':'F','size':8"])
+    func anotherScaleIsCompatibleWithAWarning(underlying: String) throws {
+        func order(precision: Int, scale: Int) throws -> AvroSchema {
+            let decimal = "{\(underlying),'logicalType':'decimal','precision':\(precision),'scale':\(scale)}"
+            return try schema(record("Order", "'int'", array(record("Line", "['null',\(decimal)]"))))
+        }
+        let old = try order(precision: 9, scale: 2)
+        let new = try order(precision: 9, scale: 4)
+        #expect(new.incompatibilities(withWriter: old).isEmpty)
+        let changes = new.warnings(since: old).map { $0.prefix { $0 != ";" } }
+        #expect(changes == ["at Order.f1.f0, a decimal with the scale 2 becomes a decimal with the scale 4"])
+        #expect(try order(precision: 12, scale: 2).warnings(since: old).isEmpty)
+    }
+
+    @Test func anotherUnitOfTimeGetsAWarning() throws {
+        func time(_ unit: String) throws -> AvroSchema {
+            try schema("[{'type':'long','logicalType':'timestamp-\(unit)'},{'type':'int','logicalType':'date'}]")
+        }
+        let changes = try time("micros").warnings(since: time("millis")).map { $0.prefix { $0 != ";" } }
+        #expect(changes == ["at value, a timestamp-millis becomes a timestamp-micros"])
+    }
+
     @Test func aChangeInsideAnOptionalRecordIsNamed() throws {
         func page(_ visitor: String) throws -> AvroSchema { try schema(record("Page", array("['null',\(visitor)]"))) }
         let old = try page(record("Visitor", "'int'"))

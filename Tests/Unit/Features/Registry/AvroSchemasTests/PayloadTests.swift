@@ -59,6 +59,10 @@ struct PayloadTests {
         (date, "1", "'1970-01-02'"), (timestamp, "-1", "'1969-12-31T23:59:59.999Z'"),
         (timestamp, "'2024-03-01 08:00:00.5+09:00'", "'2024-02-29T23:00:00.500Z'"),
         (nanoseconds, "1", "'1970-01-01T00:00:00.000000001Z'"), ("['null','int']", "{'int':1}", "1"),
+        (
+            "{'type':'string','logicalType':'uuid'}", "'123e4567e89b12d3a456426614174000'",
+            "'123e4567e89b12d3a456426614174000'"
+        ),
         ("['double','long']", "9007199254740993", "9007199254740993"),
         (record("R", "\(decimal),'default':'1'", "['null','int'],'default':2"), "{}", "{'f0':'0.49','f1':2}"),
     ])
@@ -72,9 +76,26 @@ struct PayloadTests {
         (nanoseconds, "'2300-01-01T00:00:00Z'"), ("'int'", "2147483648"), ("'long'", "1.5"), ("'float'", "1e39"),
         ("'bytes'", "'€'"), ("{'type':'fixed','name':'F','size':2}", "'a'"), ("['int','string']", "null"),
         ("{'type':'string','logicalType':'uuid'}", "'x'"), (record("R", "'int','default':null"), "{}"),
+        (record("R", "\(decimal),'default':'3.14'"), "{}"),
+        (record("R", "[\(decimal),'string'],'default':'3.14'"), "{}"),
     ])
     func valuesThatDoNotFitAreRefused(type: String, value: String) {
         #expect(throws: PayloadError.self) { try schema(type).encode(json(value)) }
+    }
+
+    @Test func aRoundTripTellsOtherBytesFromOtherValues() throws {
+        func roundTrip(_ type: String, _ payload: [UInt8]) throws -> RoundTrip {
+            let parsed = try schema(record("R", type))
+            let value = try parsed.decode(payload)
+            return payload.withUnsafeBytes { parsed.roundTrip(of: $0, decodedAs: value, messageIndexes: []) }
+        }
+        #expect(try roundTrip(array("'int'"), [4, 2, 4, 0]) == .sameBytes)
+        #expect(try roundTrip(array("'int'"), [2, 2, 2, 4, 0]) == .sameValue)
+        #expect(try roundTrip(decimal, [4, 0, 1]) == .sameValue)
+        #expect(try roundTrip(decimal, [6, 1, 0, 0]) == .lossy)
+        // The string is no UUID, so its wrapper is taken for the map.
+        let uuidOrMap = "[{'type':'string','logicalType':'uuid'},{'type':'map','values':'string'}]"
+        #expect(try roundTrip(uuidOrMap, [0, 2, 120]) == .lossy)
     }
 
     @Test(arguments: [

@@ -13,6 +13,22 @@ struct CompatibilityTests {
         let imports: [String]?
     }
 
+    @Test func aMessageThatMovesGetsAWarning() throws {
+        let old = try schema("message Order { message Line {} }")
+        func moves(_ text: String) throws -> [Substring] {
+            try schema(text).warnings(since: old).map { $0.prefix { $0 != ";" } }
+        }
+        #expect(try moves("message Order { message Line {} } message Note {}").isEmpty)
+        #expect(
+            try moves("message Note {} message Order { message Line {} }") == [
+                "the message Order moves from the position [0] to [1]"
+            ])
+        #expect(
+            try moves("message Order { message Note {} message Line {} }") == [
+                "the message Order.Line moves from the position [0, 0] to [0, 1]"
+            ])
+    }
+
     @Test func pairsBreakTheExpectedRules() throws {
         let pairs = try rows(of: "pairs.jsonl", as: Pair.self)
         #expect(pairs.count >= 100)

@@ -38,6 +38,32 @@ struct PayloadTests {
         #expect(try schema(Self.text).problem(with: bytes(payload)) == problem)
     }
 
+    @Test func fieldsAreWrittenAsASerializerWritesThem() throws {
+        let parsed = try schema("message M { int32 a = 1; int32 b = 2; repeated int32 c = 3; }")
+        #expect(try parsed.encode(#"{"c":[1,2],"b":0,"a":1}"#) == bytes("08 01 1a 02 01 02"))
+    }
+
+    @Test func aRoundTripTellsOtherBytesFromOtherValues() throws {
+        let parsed = try schema(
+            """
+            import "google/protobuf/field_mask.proto"; import "google/protobuf/struct.proto";
+            message M {
+              int32 n = 1; map<int32, int32> pairs = 2; M inner = 3;
+              google.protobuf.FieldMask mask = 4; google.protobuf.Value value = 5;
+            }
+            """)
+        func roundTrip(_ payload: String) throws -> RoundTrip {
+            let value = try parsed.decode(bytes(payload))
+            return bytes(payload).withUnsafeBytes { parsed.roundTrip(of: $0, decodedAs: value, messageIndexes: [0]) }
+        }
+        #expect(try roundTrip("08 01 1a 00") == .sameBytes)
+        #expect(try roundTrip("1a 00 08 00") == .sameValue)
+        #expect(try roundTrip("12 04 08 02 10 01 12 04 08 01 10 01") == .sameValue)
+        #expect(try roundTrip("1a 02 78 01") == .lossy, "an unknown field")
+        #expect(try roundTrip("22 05 0a 03 61 5f 31") == .lossy, "the path a_1")
+        #expect(try roundTrip("2a 09 11 00 00 00 00 00 00 f8 7f") == .lossy, "NaN")
+    }
+
     @Test func fieldsWithSimilarNamesAreConverted() throws {
         let parsed = try schema("message M { int32 username = 1; int32 user_name = 2; }")
         #expect(try parsed.decode(bytes("08 01 10 02")).description == #"{"username":1,"user_name":2}"#)
