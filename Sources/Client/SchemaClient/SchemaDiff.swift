@@ -15,9 +15,12 @@ package struct SchemaDiff {
     package let backward: [String]
     /// Why old readers cannot read new records.
     package let forward: [String]
+    /// The changes that count as compatible, but can make a reader take a record for something else.
+    package let warnings: [String]
 
     package init(from old: any ParsedSchema, to new: any ParsedSchema) {
         (backward, forward) = (Self.problems(reader: new, writer: old), Self.problems(reader: old, writer: new))
+        warnings = Self.warnings(from: old, to: new)
         let texts = [old, new].map { laidOut(schema: $0.canonicalText).split(separator: "\n") }
         // A line that only gains a comma, because another one follows it now, has not changed.
         let bare = texts.map { $0.map { $0.hasSuffix(",") ? $0.dropLast() : $0 } }
@@ -37,7 +40,7 @@ package struct SchemaDiff {
         }
         return JSON(members: [
             "lines": .array(rows), "backward": .array(backward.map(JSON.string)),
-            "forward": .array(forward.map(JSON.string)),
+            "forward": .array(forward.map(JSON.string)), "warnings": .array(warnings.map(JSON.string)),
         ])
     }
 
@@ -56,6 +59,11 @@ package struct SchemaDiff {
             }
         }
         return (removed, added)
+    }
+
+    /// The `warnings` alone, without a comparison of the texts.
+    package static func warnings<Schema: ParsedSchema>(from old: any ParsedSchema, to new: Schema) -> [String] {
+        (old as? Schema).map { new.warnings(since: $0) } ?? []
     }
 
     private static func problems<Schema: ParsedSchema>(reader: Schema, writer: any ParsedSchema) -> [String] {

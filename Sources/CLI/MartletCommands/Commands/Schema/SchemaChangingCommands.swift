@@ -1,8 +1,10 @@
 import MartletAdminCore
 import MartletArgumentParsing
 import MartletCommandSession
+import MartletPlainText
 import MartletRegistryProtocol
 import MartletSchemaClient
+import MartletSchemaCore
 import MartletSchemaRegistry
 import MartletTextFormats
 
@@ -51,6 +53,8 @@ struct SchemaCheckCommand: ParsableCommand {
                 Ends with status 1 and the reasons if the schema is invalid, or breaks the subject's compatibility: \
                 run it in the build of each producer, so that a change that would break a reader fails there. \
                 A subject that does not exist fails too, because a misspelled one would let every change pass.
+                A compatible change that can make readers misread records, such as another scale of a decimal, gets a \
+                warning and status 0.
                 """,
             examples: [Example("in a build", "martlet schema check views-value view.avsc")],
             seeAlso: ["martlet schema diff", "martlet schema register"])
@@ -70,22 +74,38 @@ struct SchemaCheckCommand: ParsableCommand {
     func run() throws {
         func place(_ level: String) -> String { "\(subject), whose compatibility is \(level)" }
         let schema = try file.read(path)
-        switch try registry.client(connection).check(schema, in: subject, allowsNewSubject: allowNew) {
+        let client = try registry.client(connection)
+        switch try client.check(schema, in: subject, allowsNewSubject: allowNew) {
         case .alreadyRegistered(let known):
             throw Terminal.current().show(
                 output.choose("the schema is \(known.title) already\n", result: "unchanged", of: known.json))
         case .unknownSubject(let failure):
             throw SchemaFailure("\(failure)\nFor the first schema of a subject add --allow-new.")
         case .compatible(let level):
+            let warnings = warnings(about: schema, client: client)
+            for warning in warnings { Terminal.current().warn(warning.printable) }
             throw Terminal.current().show(
                 output.choose(
                     "the schema can be registered for \(place(level))\n", result: "compatible",
-                    ["compatibility": .string(level)]))
+                    ["compatibility": .string(level), "warnings": warnings.isEmpty ? nil : .strings(warnings)]))
         case .incompatible(let level, let reasons):
             try Terminal.current().write(
                 output.choose(
                     "", result: "incompatible", ["compatibility": .string(level), "reasons": .strings(reasons)]))
             throw SchemaFailure(lines: ["the schema cannot be registered for \(place(level)):"] + reasons)
+        }
+    }
+
+    /// Another registry may take a schema that cannot be parsed here. Its verdict stands, so a failure is only a warning.
+    private func warnings(about schema: JSON, client: RegistryClient) -> [String] {
+        do {
+            guard let latest = try client.latestSchema(of: subject) else { return [] }
+            let proposed = try SchemaContent(schema)
+            let old = try client.parse(latest.content, of: latest.subject, by: latest.content.type.parse)
+            let new = try client.parse(proposed, of: subject, by: proposed.type.parse)
+            return SchemaDiff.warnings(from: old, to: new)
+        } catch {
+            return ["the schema was not checked for changes of meaning: \(error)"]
         }
     }
 }

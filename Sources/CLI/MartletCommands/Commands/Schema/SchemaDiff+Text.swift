@@ -3,10 +3,11 @@ import MartletPlainText
 import MartletSchemaClient
 
 extension SchemaDiff {
-    /// The lines that differ, with three lines around them, and who can read whom.
+    /// The lines that differ, with three lines around them, who can read whom, and the warnings.
     func text(_ style: Style) -> String {
-        changes(style) + "\n" + verdict("New readers", "old records", backward)
-            + verdict("Old readers", "new records", forward)
+        let remarks = warnings.map { "warning: \($0.printable)\n" }.joined()
+        return changes(style) + "\n" + verdict("New readers", "old records", backward)
+            + verdict("Old readers", "new records", forward) + remarks
     }
 
     private func changes(_ style: Style) -> String {

@@ -8,7 +8,7 @@ import { offer } from "../permissions.js";
 import { ONCE, Poll } from "../poll.js";
 import { param, remember } from "../router.js";
 import { configureCompatibility, levelName } from "../schemas/compatibility.js";
-import { allLines } from "../schemas/diff.js";
+import { allLines, warningNotice } from "../schemas/diff.js";
 import { registerSubject, registerVersion } from "../schemas/register.js";
 import { column, numeric, prose, serverList, sortable } from "../table.js";
 import {
@@ -95,12 +95,13 @@ function indented(schema) {
   }
 }
 
-function difference({ lines, backward, forward }) {
+function difference({ lines, backward, forward, warnings }) {
   const verdict = (readers, records, reasons) => reasons.length === 0
     ? notice("good", `${readers} readers can read ${records} records.`)
     : notice("warn", h("strong", `${readers} readers cannot read ${records} records.`), reasons.map(reason => h("p", reason)));
   return [
     verdict("New", "old", backward), verdict("Old", "new", forward),
+    warningNotice(warnings),
     allLines(lines),
   ];
 }

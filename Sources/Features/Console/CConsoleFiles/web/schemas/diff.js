@@ -1,4 +1,5 @@
 import { h } from "../dom.js";
+import { notice } from "../widgets.js";
 
 const TAGS = { kept: "span", added: "ins", removed: "del" };
 /** How many unchanged lines are shown before and after a change. */
@@ -22,6 +23,12 @@ export function changedLines(lines) {
     return beginsGap && h("span.muted", "…");
   });
   return h("pre.code.diff", elements);
+}
+
+/** A notice with the warnings of a difference; null if it has none. */
+export function warningNotice(warnings = []) {
+  if (warnings.length === 0) return null;
+  return notice("warn", h("strong", "Readers may misread records."), warnings.map(text => h("p", text)));
 }
 
 function lineElement({ change, text }) {

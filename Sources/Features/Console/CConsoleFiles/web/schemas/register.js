@@ -7,7 +7,7 @@ import { field, input, row, select, textarea, when } from "../forms.js";
 import { address } from "../router.js";
 import { notice, right, toast } from "../widgets.js";
 import { levelName } from "./compatibility.js";
-import { changedLines } from "./diff.js";
+import { changedLines, warningNotice } from "./diff.js";
 
 const TYPES = {
   AVRO: {
@@ -160,7 +160,8 @@ function command({ subject, type, schema, references }) {
 async function check({ subject, ...schema }, { signal, show }) {
   const outcome = await api.post(api.path`/schemas/${subject}/check`, schema, signal);
   const obstacle = OBSTACLES_BY_MODE[outcome.mode];
-  show(verdict(outcome), obstacle && notice("warn", obstacle), outcome.diff && changedLines(outcome.diff.lines));
+  const changes = outcome.diff && [warningNotice(outcome.diff.warnings), changedLines(outcome.diff.lines)];
+  show(verdict(outcome), obstacle && notice("warn", obstacle), changes);
   return outcome.result === "compatible" && !obstacle;
 }
 
