@@ -15,7 +15,7 @@ extension Serde where Value: Codable {
     public static func avro(_: Value.Type, schema: String, registry: SchemaRegistryClient) throws -> Self {
         let own = try parsed(schema, by: AvroSchema.init)
         let (encoder, decoder) = (JSONEncoder.avro(), JSONDecoder.avro())
-        return Self { value, context in
+        return framed { value, context in
             let payload = try own.encode(codable: JSON(Array(encoder.encode(value))))
             let id = try await registry.id(of: own.canonicalText, type: .avro, subject: context.subject)
             return FramedPayload.prefix(id: id, messageIndexes: []) + payload
@@ -36,7 +36,7 @@ extension Serde where Value: Codable {
     ) throws -> Self {
         let own = try parsed(schema, by: JSONSchema.init)
         let json = json(Value.self, encoder: encoder, decoder: decoder)
-        return Self { value, context in
+        return framed { value, context in
             let payload = try await json.encode(value, context: context) ?? []
             try payload.withUnsafeBytes { try own.validate($0, messageIndexes: []) }
             let id = try await registry.id(of: own.canonicalText, type: .json, subject: context.subject)
@@ -66,13 +66,23 @@ extension Serde {
     ) throws -> Self {
         try require(!messageIndexes.isEmpty, "messageIndexes must not be empty")
         try require(messageIndexes.allSatisfy { $0 >= 0 }, "messageIndexes must not be negative")
-        return Self { value, context in
+        return framed { value, context in
             let payload = try encode(value)
             let id = try await registry.id(of: schema, type: .protobuf, subject: context.subject)
             return FramedPayload.prefix(id: id, messageIndexes: messageIndexes) + payload
         } decode: { bytes, context in
             try decode(context.unframe(bytes, as: .protobuf).payload)
         }
+    }
+
+    /// A format that writes the id of its schema before each payload.
+    private static func framed(
+        encode: @escaping @Sendable (Value, SerdeContext) async throws -> [UInt8],
+        decode: @escaping @Sendable ([UInt8], SerdeContext) async throws -> Value
+    ) -> Self {
+        var serde = Self(encode: encode, decode: decode)
+        serde.schemaHeaders = (key: RecordPart.key.header, value: RecordPart.value.header)
+        return serde
     }
 }
 

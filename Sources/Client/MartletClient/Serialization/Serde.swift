@@ -15,6 +15,8 @@ public struct Serde<Value: Sendable>: Sendable {
 
     @usableFromInline
     let format: Format
+    /// For a format that writes its schema's id before the payload: the names of the headers that would override it.
+    package var schemaHeaders: (key: String, value: String)?
 
     /// Returns the bytes of a key or a value, or nil for null. ``Topic`` calls this for both parts of a record.
     ///
@@ -78,12 +80,14 @@ extension Serde {
             Self(
                 format: .synchronous(
                     encode: { value, context in if let value { try encode(value, context) } else { nil } },
-                    decode: { bytes, context in bytes == nil ? nil : try decode(bytes, context) }))
+                    decode: { bytes, context in bytes == nil ? nil : try decode(bytes, context) }),
+                schemaHeaders: wrapped.schemaHeaders)
         case .asynchronous(let encode, let decode):
             Self(
                 format: .asynchronous(
                     encode: { value, context in if let value { try await encode(value, context) } else { nil } },
-                    decode: { bytes, context in bytes == nil ? nil : try await decode(bytes, context) }))
+                    decode: { bytes, context in bytes == nil ? nil : try await decode(bytes, context) }),
+                schemaHeaders: wrapped.schemaHeaders)
         }
     }
 

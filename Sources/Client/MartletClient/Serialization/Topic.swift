@@ -12,7 +12,7 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
         valueSerde = value
     }
 
-    /// Makes a record for this topic.
+    /// Makes a record for this topic. If a serde writes a schema's id, a header that names a schema for that part is left out.
     ///
     /// - Throws: `serialization`, or the error of a schema registry.
     @inlinable
@@ -25,11 +25,21 @@ public struct Topic<Key: Sendable, Value: Sendable>: Sendable {
             let key = try await keySerde.encode(key, context: context)
             context = SerdeContext(topic: name, isKey: false, headers: headers)
             return ProducerRecord(
-                topic: name, key: key, value: try await valueSerde.encode(value, context: context), headers: headers,
+                topic: name, key: key, value: try await valueSerde.encode(value, context: context),
+                headers: headers.isEmpty ? headers : removingSchemaHeaders(from: headers),
                 partition: partition, timestamp: timestamp)
         } catch {
             throw context.explain(encodingError: error)
         }
+    }
+
+    /// Headers are often passed on from another record. Readers would decode this one by that record's schema.
+    @usableFromInline
+    func removingSchemaHeaders(from headers: [Header]) -> [Header] {
+        let keyHeader = keySerde.schemaHeaders?.key
+        let valueHeader = valueSerde.schemaHeaders?.value
+        guard keyHeader != nil || valueHeader != nil else { return headers }
+        return headers.filter { $0.key != keyHeader && $0.key != valueHeader }
     }
 
     /// Reads the key and the value of a record. An error does not affect the consumer.

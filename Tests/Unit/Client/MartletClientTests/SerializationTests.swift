@@ -59,6 +59,9 @@ struct SerializationTests {
             let byHeader = ProducerRecord(
                 topic: test.name, key: [], value: framed.value?.suffix(6),
                 headers: [Header("__value_schema_id", [0, 0, 0, 0, 1])])
+            let keyHeader = Header("__key_schema_id", [0, 0, 0, 0, 2])
+            let passedOn = try await old.record(key: "k", value: Old(), headers: byHeader.headers + [keyHeader])
+            #expect(passedOn.value == framed.value && passedOn.headers.map(\.key) == [keyHeader.key])
             let unknown = ProducerRecord(topic: test.name, key: [], value: [0, 0, 0, 0, 99, 0])
             try await test.client.withProducer { try await $0.send(contentsOf: [framed, byHeader, unknown]) }
             let records = try await test.read()
