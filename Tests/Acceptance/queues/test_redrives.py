@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewPartitions
 
 from testkit import http_api, queues
 from testkit.cli import run
@@ -48,6 +49,15 @@ def add_letters(queue, keys):
         "dlq.jobs",
         [{"key": key, "value": str(job), "headers": headers} for job, key in enumerate(keys)],
     )
+
+
+def test_a_key_returns_to_its_partition(broker, queue):
+    """Java's partitioner would spread these keys."""
+    add_letters(queue, "abcdef")
+    admin = AdminClient({"bootstrap.servers": broker.address})
+    admin.create_partitions([NewPartitions("jobs", 3)])["jobs"].result()
+    assert send(broker) == 6
+    assert numbers(sent_back(broker)) == list(range(6))
 
 
 def test_runs_at_the_same_time_send_each_letter_once(broker, queue):

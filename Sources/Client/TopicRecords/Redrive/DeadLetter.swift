@@ -114,6 +114,14 @@ struct DeadLetter {
         adopt(original)
     }
 
+    /// Directs a record with a key to the partition that it came from. Its producer may have another partitioner than
+    /// this client, which would then separate it from the other records of its key.
+    mutating func keepPartitionOfKey() {
+        guard case .ready(var record, let redrives) = state, record.key != nil else { return }
+        record.partition = source.partition
+        state = .ready(record, redrives: redrives)
+    }
+
     private mutating func adopt(_ content: ConsumedRecord) {
         var headers = content.headers.filter { DeadLetterHeader(key: $0.key) == nil }.map {
             RecordHeader(key: Array($0.key), value: $0.value.map(Array.init))

@@ -114,6 +114,7 @@ final class RedriveStep {
             let reader = OriginalReader(letters, cluster: cluster, client: client) { [self] completed in
                 letters = completed
                 for (index, letter) in completed.enumerated() {
+                    if cluster.partition(letter.source) != nil { letters[index].keepPartitionOfKey() }
                     if let state = reasonToLeaveOut(letter) { letters[index].state = state }
                 }
                 completion(.success(()))

@@ -47,9 +47,12 @@ extension RecordSearch {
                 bytes += record.size + 200 * (1 + record.headers.count)
                 origins.append((partition, record.offset))
                 let headers = record.headers.map { RecordHeader(key: Array($0.key), value: $0.value.map(Array.init)) }
+                // Producers have different partitioners. In another partition a copy would not replace its key's value.
+                let keepsPartition = partition.topic == topic && record.key != nil
                 records.append(
                     ProducerRecord(
-                        topic: topic, key: record.key.map(Array.init), value: record.value.map(Array.init),
+                        topic: topic, partition: keepsPartition ? partition.partition : nil,
+                        key: record.key.map(Array.init), value: record.value.map(Array.init),
                         headers: headers))
                 return true
             }, completion: searched)

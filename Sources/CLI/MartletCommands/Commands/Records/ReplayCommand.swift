@@ -15,8 +15,8 @@ struct ReplayCommand: ParsableCommand {
             commandName: "replay", abstract: "Write chosen records of a topic to a topic again",
             discussion: """
                 Without --execute it only shows what it would write. It copies the keys, values and headers of the committed \
-                records that exist at the start. The copies get the present time, and the partition of their key. The source \
-                stays as it is, so a second run writes them again.
+                records that exist at the start. The copies get the present time, and the partition of their key; within one \
+                topic, a key stays in its partition. The source stays as it is, so a second run writes them again.
                 A record has to meet all filters. They decode records by the schema registry, if the brokers have one.
                 """,
             examples: [
