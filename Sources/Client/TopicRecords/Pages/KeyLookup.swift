@@ -1,23 +1,67 @@
 import MartletAdminCore
 import MartletBytes
 import MartletKafkaClientCore
+import MartletRegistryProtocol
+import MartletSchemaClient
 
 /// Finds the latest committed record of a key: within a partition the last one, among partitions the one with the latest time.
 ///
 /// It looks in the key's partition first. After a match there, the others are read only from its time on.
+///
+/// With schemas, different bytes can be decoded to the same key. As in compaction, a tombstone deletes only the records with
+/// its own bytes, so the search goes on for the others.
 package struct KeyLookup {
     private let client: Client
+    private let conditions: RecordConditions
     private let filter: RecordFilter
 
     package init(key: [UInt8], decoder: RecordDecoder, client: Client) {
+        self.init(conditions: RecordConditions(key: key), decoder: decoder, client: client)
+    }
+
+    private init(conditions: RecordConditions, decoder: RecordDecoder, client: Client) {
         self.client = client
-        filter = RecordFilter(RecordConditions(key: key), decoder: decoder)
+        self.conditions = conditions
+        filter = RecordFilter(conditions, decoder: decoder)
     }
 
     /// - Parameters:
     ///   - ranges: of one topic.
     ///   - completion: gets the copy of the record, which may be a tombstone, or nil if there is none.
     package func find<Copy>(
+        in ranges: OffsetRanges, copy: @escaping (ConsumedRecord, TopicPartition) -> Copy,
+        completion: @escaping AdminCompletion<Copy?>
+    ) {
+        typealias Latest = (copy: Copy, deletedKey: [UInt8]?, namesSchema: Bool)
+        let describe = { (record: ConsumedRecord, partition: TopicPartition) -> Latest in
+            let deletedKey = record.value == nil ? record.key.map { Array($0) } : nil
+            return (copy(record, partition), deletedKey, record.namesSchema)
+        }
+        func search(by lookup: KeyLookup, latestTombstone: Copy?) {
+            let found = orFail(completion) { (latest: Latest?) in
+                guard let latest else { return completion(.success(latestTombstone)) }
+                guard let deletedKey = latest.deletedKey, latest.namesSchema || hasKeySubject(ranges) else {
+                    return completion(.success(latest.copy))
+                }
+                search(by: lookup.excluding(deletedKey), latestTombstone: latestTombstone ?? latest.copy)
+            }
+            lookup.findLatest(in: ranges, copy: describe, completion: found)
+        }
+        search(by: self, latestTombstone: nil)
+    }
+
+    private func excluding(_ storedKey: [UInt8]) -> KeyLookup {
+        var narrowed = conditions
+        narrowed.excludedKeys.insert(storedKey)
+        return KeyLookup(conditions: narrowed, decoder: filter.decoder, client: client)
+    }
+
+    private func hasKeySubject(_ ranges: OffsetRanges) -> Bool {
+        guard let registry = filter.decoder.schemas?.client, let topic = ranges.keys.first?.topic else { return false }
+        return (try? registry.latestSchema(of: RecordPart.key.subject(ofTopic: topic))) != nil
+    }
+
+    private func findLatest<Copy>(
         in ranges: OffsetRanges, copy: @escaping (ConsumedRecord, TopicPartition) -> Copy,
         completion: @escaping AdminCompletion<Copy?>
     ) {

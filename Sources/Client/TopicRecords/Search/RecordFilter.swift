@@ -18,6 +18,7 @@ package final class RecordFilter {
     private let key: Needle?
     /// The key's bytes in the format of the topic's keys; nil without a format.
     private let encodedKey: Needle?
+    private let excludedKeys: Set<[UInt8]>
     private let text: Needle?
     private let headers: [(name: Needle, value: Needle?)]
     private let fields: [FieldCondition]
@@ -37,6 +38,7 @@ package final class RecordFilter {
         self.decoder = decoder
         key = conditions.key.map(Needle.init(bytes:))
         encodedKey = conditions.key.flatMap { decoder.formats.key?.encode(text: $0) }.map(Needle.init(bytes:))
+        excludedKeys = conditions.excludedKeys
         text = conditions.text.map { Needle($0, ignoresCase: conditions.ignoresCase) }
         headers = conditions.headers.map {
             let parts = $0.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map { Needle($0) }
@@ -125,6 +127,7 @@ package final class RecordFilter {
     }
 
     private func hasKey(_ key: Needle, record: ConsumedRecord, in partition: TopicPartition) -> Bool {
+        if !excludedKeys.isEmpty, let stored = record.key, excludedKeys.contains(Array(stored)) { return false }
         if key.equals(record.key) { return true }
         if decoder.formats.key != nil { return encodedKey?.equals(record.key) == true }
         guard let json = decoder.decode(.key, of: record, in: partition)?.json else { return false }

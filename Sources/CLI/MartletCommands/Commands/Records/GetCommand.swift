@@ -14,7 +14,8 @@ struct GetCommand: ParsableCommand {
                 Searches the committed records of all partitions, since producers place keys differently and topics get \
                 more partitions. If several have the key, the latest timestamp decides. There is no index: for a key that \
                 is missing or not in its usual partition, most of the topic is read.
-                The status is 3 if there is no record with the key, or if the latest is a tombstone, which only --json prints.
+                The status is 3 if there is no record with the key, or if the latest is a tombstone, which only --json prints. \
+                As in compaction, a tombstone does not delete a key that was written with another schema id.
                 """,
             examples: [
                 Example("the value", "martlet get customers ann"),
