@@ -12,6 +12,7 @@ import pytest
 from testkit import consoles
 from testkit.consoles import Console, expect
 from testkit.http_api import Api
+from testkit.registries import protobuf
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
@@ -246,6 +247,39 @@ def test_an_edit_keeps_the_other_numbers_of_an_avro_record(console, site, name):
         base64.b64decode(record["valueBase64"]) for record in Api(site.brokers[0]).read(name, encoding="base64")
     )
     assert original.endswith(struct.pack("<d", 5)) and copy == original.replace(b"old", b"new")
+
+
+def test_an_edit_that_would_drop_unknown_fields_needs_consent(console, site, name):
+    schema = protobuf("message Order { string note = 1; }")["schema"]
+    api = Api(site.brokers[0])
+    number = api.post(f"/schemas/{name}-value/versions", type="PROTOBUF", schema=schema)["id"]
+    header = {"key": "__value_schema_id", "valueBase64": encoded(struct.pack(">bib", 0, number, 0))}
+    site.create(name, [{"valueBase64": encoded(b"\x0a\x03old\x78\x01"), "headers": [header]}])
+    console.open("topics", name, record="0:0")
+    console.begin("Edit and send again", {"Value": '{"note": "new"}'})
+    console.click("Send")
+    console.inspect("Protobuf fields that the schema lacks", failures=1)
+    (original,) = site.contents(name)
+    console.dialog.get_by_label("Send an edited value anyway").check()
+    console.confirm("Send")
+    assert site.contents(name) == [original, original | {"value": "\x0a\x03new"}]
+
+
+def test_an_edit_keeps_line_ends_and_the_names_of_headers(console, site, name):
+    header = {"key": "a\n\ufffd", "keyOriginal": encoded(b"a\n\xff")}
+    site.create(name, [{"value": "one\r\nold", "headers": [header | {"value": "1"}]}])
+    console.open("topics", name, record="0:0")
+    console.begin("Edit and send again", {"Value": "one\nnew", "Headers": "a \ufffd=2"})
+    console.confirm("Send")
+    assert site.contents(name)[1] == {"key": None, "value": "one\r\nnew", "headers": [header | {"value": "2"}]}
+
+
+def test_the_check_of_a_schema_warns_that_a_message_moves(console, site, name):
+    Api(site.brokers[0]).post(f"/schemas/{name}/versions", type="PROTOBUF", schema=protobuf("message B {}")["schema"])
+    console.open("schemas", name)
+    console.begin("New version", {"Schema": protobuf("message A {} message B {}")["schema"]})
+    console.click("Check")
+    console.shows("can follow version 1", "the message B moves")
 
 
 def test_the_analysis_names_the_skew_and_leads_to_its_key(console, site, name):

@@ -6,7 +6,8 @@ import MartletTextFormats
 /// Finds the encoders for decoded records, which name their schemas in `keySchema` and `valueSchema`.
 ///
 /// The named schema is used if the topic's subject has it, or if there is no such subject. Otherwise the record comes from
-/// another topic or registry, and gets the subject's latest version.
+/// another topic or registry, and its value gets the subject's latest version. A key is refused then, since it would
+/// become another key. For the same reason a key keeps a version that was deleted.
 package final class NamedSchemas {
     /// The encoders that were found. Work that continues on another thread takes them along.
     package struct Cache: Sendable {
@@ -16,8 +17,11 @@ package final class NamedSchemas {
     }
 
     fileprivate struct Key: Hashable {
-        let subject: String
+        let topic: String
+        let part: RecordPart
         let identifier: SchemaIdentifier
+
+        var subject: String { part.subject(ofTopic: topic) }
     }
 
     private let registry: RegistryClient
@@ -34,10 +38,11 @@ package final class NamedSchemas {
     /// Asks the registry once for each schema, and waits for its response.
     ///
     /// - Parameter known: an encoder for a version of the subject, which need not be parsed again.
-    func encoder(for identifier: SchemaIdentifier, subject: String, known: SchemaEncoder?) throws(LineError)
+    func encoder(for identifier: SchemaIdentifier, part: RecordPart, topic: String, known: SchemaEncoder?)
+        throws(LineError)
         -> SchemaEncoder
     {
-        let key = Key(subject: subject, identifier: identifier)
+        let key = Key(topic: topic, part: part, identifier: identifier)
         if let encoder = cache.encoders[key] { return encoder }
         guard cache.encoders.count < maximumCount else {
             throw LineError(description: "the records name more than \(maximumCount) schemas")
@@ -46,6 +51,8 @@ package final class NamedSchemas {
             let encoder = try load(key, known: known)
             cache.encoders[key] = encoder
             return encoder
+        } catch let error as LineError {
+            throw error
         } catch {
             throw LineError(description: "its schema with \(identifier) cannot be loaded: \(error)")
         }
@@ -59,8 +66,15 @@ package final class NamedSchemas {
             return try SchemaEncoder(identifier: key.identifier, subject: key.subject, client: registry)
         }
         if !version.has(key.identifier) {
-            let versions = try registry.schemas(of: key.subject, includingDeleted: false)
+            let versions = try registry.schemas(of: key.subject, includingDeleted: key.part == .key)
             version = versions.first { $0.has(key.identifier) } ?? version
+        }
+        guard key.part == .value || version.has(key.identifier) else {
+            throw LineError(
+                description:
+                    "its key has the schema with \(key.identifier), which \(key.subject) lacks, and would become "
+                    + "another key; copy the record without decoding it, or convert it with 'martlet produce --key-schema'"
+            )
         }
         if let known, known.writes(version) { return known }
         return try SchemaEncoder(version, registry)
@@ -68,10 +82,12 @@ package final class NamedSchemas {
 }
 
 extension RegisteredSchema {
+    var guid: UUID? { json["guid"]?.stringValue.flatMap { UUID(hyphenated: $0) } }
+
     fileprivate func has(_ identifier: SchemaIdentifier) -> Bool {
         switch identifier {
         case .id(let id): self.id == id
-        case .guid(let guid): json["guid"]?.stringValue == guid.hyphenated
+        case .guid(let guid): self.guid == guid
         }
     }
 }

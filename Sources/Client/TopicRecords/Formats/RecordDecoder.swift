@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletKafkaClientCore
 import MartletRegistryProtocol
+import MartletSchemaCore
 import MartletSchemaRegistry
 import MartletTextFormats
 
@@ -14,6 +15,8 @@ package struct DecodedPart {
 
     package let json: JSON
     let encoding: Encoding
+    /// The schema that has decoded it; nil for a format.
+    var decodedBy: (type: SchemaType, schema: any ParsedSchema)?
 }
 
 package typealias DecodedParts = [RecordPart: DecodedPart]

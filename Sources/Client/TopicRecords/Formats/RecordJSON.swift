@@ -25,28 +25,39 @@ extension [UInt8] {
         key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?, headers: RecordHeaders,
         _ decoded: DecodedParts = [:], asBase64: Bool = false
     ) {
-        appendJSON(member: "key", key, decoded[.key], asBase64)
-        appendJSON(member: "value", value, decoded[.value], asBase64)
+        appendJSON(part: .key, key, decoded: decoded[.key], headers: headers, asBase64: asBase64)
+        appendJSON(part: .value, value, decoded: decoded[.value], headers: headers, asBase64: asBase64)
         append(contentsOf: ",\"headers\":[".utf8)
         for (index, header) in headers.enumerated() {
             append(contentsOf: (index > 0 ? ",{\"key\":" : "{\"key\":").utf8)
-            appendJSON(String(decoding: header.key, as: UTF8.self).utf8)
-            appendJSON(member: "value", header.value, nil, asBase64)
+            let name = String(decoding: header.key, as: UTF8.self)
+            appendJSON(name.utf8)
+            if !name.utf8.elementsEqual(header.key) { appendJSON(original: header.key, of: .key) }
+            appendJSON(member: "value", header.value, asBase64: asBase64)
             append(UInt8(ascii: "}"))
         }
         append(contentsOf: "]}".utf8)
     }
 
+    /// Appends the members for a key or a value.
+    private mutating func appendJSON(
+        part: RecordPart, _ bytes: UnsafeRawBufferPointer?, decoded: DecodedPart?, headers: RecordHeaders,
+        asBase64: Bool
+    ) {
+        guard let decoded, let bytes else { return appendJSON(member: part.rawValue, bytes, asBase64: asBase64) }
+        let framed = try? FramedPayload(bytes, part, headers: headers)
+        append(contentsOf: ",\"\(part.rawValue)\":\(decoded.json)".utf8)
+        appendJSON(decoded.encoding, ofMember: part.rawValue, isInHeader: framed?.isNamedInHeader == true)
+        if decoded.needsOriginal(bytes, as: part, framed: framed) { appendJSON(original: bytes, of: part) }
+    }
+
+    private mutating func appendJSON(original bytes: UnsafeRawBufferPointer, of part: RecordPart) {
+        append(contentsOf: ",\"\(part.originalMember)\":\"\(Base64.encode(bytes))\"".utf8)
+    }
+
     /// Appends a further member. Bytes that are valid UTF-8 become a string, others become base64 under the name with
     /// `Base64` appended.
-    private mutating func appendJSON(
-        member name: String, _ bytes: UnsafeRawBufferPointer?, _ decoded: DecodedPart?, _ asBase64: Bool
-    ) {
-        if let decoded {
-            append(contentsOf: ",\"\(name)\":\(decoded.json)".utf8)
-            appendJSON(decoded.encoding, ofMember: name)
-            return
-        }
+    private mutating func appendJSON(member name: String, _ bytes: UnsafeRawBufferPointer?, asBase64: Bool) {
         guard let bytes else { return append(contentsOf: ",\"\(name)\":null".utf8) }
         if !asBase64, String(validating: bytes, as: UTF8.self) != nil {
             append(contentsOf: ",\"\(name)\":".utf8)
@@ -57,12 +68,13 @@ extension [UInt8] {
     }
 
     /// Appends the members that say how a key or a value is encoded again.
-    private mutating func appendJSON(_ encoding: DecodedPart.Encoding, ofMember name: String) {
+    private mutating func appendJSON(_ encoding: DecodedPart.Encoding, ofMember name: String, isInHeader: Bool) {
         switch encoding {
         case .format(let format):
             append(contentsOf: ",\"\(name)Format\":\"\(format.rawValue)\"".utf8)
         case .schema(let schema, let message):
-            append(contentsOf: ",\"\(name)Schema\":\"\(schema)\"".utf8)
+            let framing = SchemaFraming(identifier: schema, isInHeader: isInHeader)
+            append(contentsOf: ",\"\(name)Schema\":\"\(framing)\"".utf8)
             guard let message else { return }
             append(contentsOf: ",\"\(name)Message\":".utf8)
             appendJSON(message.utf8)

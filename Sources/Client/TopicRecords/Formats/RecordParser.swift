@@ -44,8 +44,9 @@ package struct RecordParser {
     package var encoders: [RecordPart: SchemaEncoder] = [:]
     /// For the parts that name their schema. Without it they are refused, unless `encoders` has one.
     package var namedSchemas: NamedSchemas?
-    /// Whether the schema that a part names takes precedence over `encoders`.
-    package var prefersNamedSchemas = false
+    /// Whether `encoders` are only for new records. A part that names a schema then keeps it. In a record that was read,
+    /// which has an `offset`, a string without a schema stays plain text.
+    package var keepsEncodings = false
 
     package init(
         topic: String, input: Input, key: [UInt8]? = nil, partition: Int32? = nil, ignoresPartitions: Bool = false,
@@ -147,6 +148,12 @@ package struct RecordParser {
             throw LineError(description: "it has both \"\(member)\" and \"\(other)\"")
         }
         guard let text else { return nil }
+        if let original = try original(of: part, in: json) {
+            guard original.withUnsafeBytes(format.decode)?.storedBytes == text else {
+                throw LineError(description: part.refusalOfChangedOriginal)
+            }
+            return original
+        }
         guard let bytes = format.encode(text: text) else {
             throw LineError(description: "its \(part) does not fit the format \(name)")
         }
@@ -157,21 +164,23 @@ package struct RecordParser {
     private func encode(_ record: inout ProducerRecord, given json: JSON?) throws(LineError) {
         for part in [RecordPart.key, .value] where json?["\(part.rawValue)Base64"] == nil {
             guard try text(ofMember: "\(part.rawValue)Format", in: json) == nil else { continue }
-            let schema = try text(ofMember: "\(part.rawValue)Schema", in: json)
-            let message = try text(ofMember: "\(part.rawValue)Message", in: json)
-            guard let encoder = try encoder(for: part, naming: schema) else {
-                if message != nil { throw LineError(description: "its \(part) names a message, but has no schema") }
+            let origin = try origin(of: part, in: json)
+            let value = json?[part.rawValue]
+            let wasReadAsText = json?["offset"] != nil && value?.stringValue != nil && origin.framing == nil
+            if keepsEncodings, wasReadAsText { continue }
+            guard let encoder = try encoder(for: part, naming: origin.framing?.identifier) else {
+                if origin.message != nil {
+                    throw LineError(description: "its \(part) names a message, but has no schema")
+                }
                 continue
             }
-            // Such a header, copied from another record, would contradict the id before the payload.
-            record.headers.removeAll { part.header.utf8.elementsEqual($0.key) }
             var bytes = part == .key ? record.key : record.value
             do throws(PayloadError) {
                 // A null that names a schema was decoded from a payload, so it is no tombstone.
-                if let value = json?[part.rawValue], value != .null || schema != nil {
-                    bytes = try encoder.encode(value, as: part, message: message)
+                if let value, value != .null || origin.framing != nil {
+                    bytes = try encoder.encode(value, as: part, origin: origin, headers: &record.headers)
                 } else if let text = bytes {
-                    bytes = try encoder.encode(text: text, as: part)
+                    bytes = try encoder.encode(text: text, as: part, headers: &record.headers)
                 }
             } catch {
                 throw LineError(description: "\(error)")
@@ -180,17 +189,30 @@ package struct RecordParser {
         }
     }
 
+    private func origin(of part: RecordPart, in json: JSON?) throws(LineError) -> SchemaEncoder.Origin {
+        var origin = SchemaEncoder.Origin()
+        origin.message = try text(ofMember: "\(part.rawValue)Message", in: json)
+        origin.bytes = try original(of: part, in: json)
+        guard let schema = try text(ofMember: "\(part.rawValue)Schema", in: json) else { return origin }
+        origin.framing = SchemaFraming(description: schema)
+        guard origin.framing != nil else { throw LineError(description: "\"\(part)Schema\" is not like \"id 7\"") }
+        return origin
+    }
+
+    private func original(of part: RecordPart, in json: JSON?) throws(LineError) -> [UInt8]? {
+        guard let value = json?[part.originalMember], value != .null else { return nil }
+        return try base64(value, part.originalMember)
+    }
+
     /// Returns nil if the part is written without a schema.
-    private func encoder(for part: RecordPart, naming schema: String?) throws(LineError) -> SchemaEncoder? {
-        guard let schema, encoders[part] == nil || prefersNamedSchemas else { return encoders[part] }
-        guard let identifier = SchemaIdentifier(description: schema) else {
-            throw LineError(description: "\"\(part)Schema\" is not like \"id 7\"")
-        }
+    private func encoder(for part: RecordPart, naming identifier: SchemaIdentifier?) throws(LineError) -> SchemaEncoder?
+    {
+        guard let identifier, encoders[part] == nil || keepsEncodings else { return encoders[part] }
         guard let namedSchemas else {
             throw LineError(
                 description: "its \(part) was decoded, and needs the schema with \(identifier)", needsRegistry: true)
         }
-        return try namedSchemas.encoder(for: identifier, subject: part.subject(ofTopic: topic), known: encoders[part])
+        return try namedSchemas.encoder(for: identifier, part: part, topic: topic, known: encoders[part])
     }
 
     private func text(ofMember name: String, in json: JSON?) throws(LineError) -> String? {
@@ -229,6 +251,7 @@ package struct RecordParser {
             case ("deliverAt", _), ("delayMs", _): hasDeliveryTime = true
             case ("keyFormat", _), ("valueFormat", _): hasFormat = true
             case ("partition", .null), ("timestamp", .null): break
+            case ("keyOriginal", _), ("valueOriginal", _): break
             case ("topic", _), ("offset", _), ("timestampType", _): break
             case (let name, _) where JSON.schemaMembers.contains(name): break
             case ("headers", _), ("partition", _), ("timestamp", _): throw invalid(member.name)
@@ -252,16 +275,22 @@ package struct RecordParser {
     private func header(_ json: JSON) throws(LineError) -> RecordHeader {
         guard case .object(let members) = json else { throw invalid("headers") }
         var key: String?
+        var original: [UInt8]?
         var value: [UInt8]?
         for member in members {
             switch (member.name, member.value) {
             case ("key", .string(let text)): key = text
             case ("value", let json): value = json.storedBytes
             case ("valueBase64", let json): value = try base64(json, member.name)
+            case ("keyOriginal", let json): original = try base64(json, member.name)
             default: throw invalid("headers")
             }
         }
         guard let key else { throw LineError(description: "a header has no \"key\"") }
+        // A name that is not UTF-8 was shown with replacement characters.
+        if let original, String(decoding: original, as: UTF8.self) == key {
+            return RecordHeader(key: original, value: value)
+        }
         return RecordHeader(key: key, value: value)
     }
 
@@ -290,7 +319,7 @@ extension JSON {
     fileprivate var namesSchema: Bool { members?.contains { JSON.schemaMembers.contains($0.name) } ?? false }
 
     /// The bytes to store for this value: the content of a string, nil for null, and the text of any other value.
-    fileprivate var storedBytes: [UInt8]? { self == .null ? nil : stringValue.map { Array($0.utf8) } ?? serialized }
+    var storedBytes: [UInt8]? { self == .null ? nil : stringValue.map { Array($0.utf8) } ?? serialized }
 }
 
 extension [UInt8] {

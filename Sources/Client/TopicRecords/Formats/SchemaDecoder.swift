@@ -69,7 +69,8 @@ package final class SchemaDecoder {
                 default: try schema.decode(payload, messageIndexes: indexes)
                 }
             let message = type == .protobuf ? schema.recordName(messageIndexes: indexes) : nil
-            return DecodedPart(json: json, encoding: .schema(framed.identifier, message: message))
+            return DecodedPart(
+                json: json, encoding: .schema(framed.identifier, message: message), decodedBy: (type, schema))
         } catch let error as PayloadError {
             mismatchCount += 1
             mismatched.insert(framed.identifier)

@@ -24,7 +24,8 @@ struct ProduceCommand: ParsableCommand {
                 as printed by 'martlet consume --json'. "deliverAt" (milliseconds since 1970) or "delayMs" give it a time \
                 of its own, as --delay does. Bytes that are not text are given as "valueBase64" and \
                 "keyBase64". A value that is not a string is written as its JSON text. What 'martlet consume \
-                --decode' has marked with "valueSchema" or "keySchema" is encoded with its schema again.
+                --decode' has marked with "valueSchema" or "keySchema" is encoded with its schema again. If \
+                that would change it, the line has its bytes as "valueOriginal" or "keyOriginal", and an edit is refused.
                 With --transactional-id all input is one transaction: it is committed when the input ends, and aborted \
                 after an error or Ctrl-C. The input also ends when a program that writes to the pipe fails. Status 3 \
                 means that no broker confirmed the commit, so that it may or may not have happened.

@@ -75,7 +75,7 @@ struct RecordEncoding: Sendable {
         parser.nowMs = nowMs
         parser.namedSchemas = NamedSchemas(
             registry: try caller.availableSchemas(), maximumCount: Self.maximumNamedSchemas, cache: namedSchemas)
-        parser.prefersNamedSchemas = true
+        parser.keepsEncodings = true
         return parser
     }
 

@@ -28,6 +28,5 @@ export async function download(signal, topic, positions) {
 function line(record) {
   const { partition, offset, omitted } = record;
   if (omitted) throw new Error(`record ${partition}:${offset} is too large. Leave it out, or use martlet consume --json.`);
-  const timestamp = record.timestamp < 0 ? null : record.timestamp;
-  return `${JSON.stringify(asText({ ...record, timestamp }))}\n`;
+  return `${JSON.stringify(asText(record))}\n`;
 }

@@ -3,10 +3,16 @@ import * as api from "../api.js";
 import * as commands from "../commands.js";
 import { changeDialog } from "../dialogs.js";
 import * as format from "../format.js";
-import { field, input, row, select, textarea, when } from "../forms.js";
+import { checkbox, field, input, row, select, textarea, when } from "../forms.js";
 import * as parse from "../parse.js";
-import { right } from "../widgets.js";
+import { notice, right } from "../widgets.js";
 import { asText, toBase64 } from "./values.js";
+
+/** What it means that the API has sent `keyOriginal` or `valueOriginal`. */
+const LOSSES = {
+  key: "The producer of this key encodes it differently from Martlet. An edited key may match none of its keys.",
+  value: "This JSON does not express all of the value, such as Protobuf fields that the schema lacks. An edit loses that.",
+};
 
 /** Asks for changes, and writes a copy of a record. `shown` is the record as it is decoded, and `raw` as base64. */
 export function editRecord(shown, raw) {
@@ -67,23 +73,35 @@ class Editor {
 class PartEditor extends Editor {
   #original;
   #encode;
+  #refusal;
+  #consent;
 
   constructor(part, shown, raw) {
-    const { text, hint, encode } = editableForm(part, shown);
+    const { text, hint, loss, encode } = editableForm(part, shown);
     super(part, text, { rows: part === "key" ? 1 : 7 });
     this.wasNull = raw[`${part}Base64`] == null;
     this.#original = { [`${part}Base64`]: raw[`${part}Base64`] ?? "" };
     this.#encode = encode;
-    this.field = field(format.capitalized(part), this.control, hint);
+    this.field = [field(format.capitalized(part), this.control, hint)];
+    if (!loss) return;
+    const label = `Send an edited ${part} anyway`;
+    this.#refusal = `Undo the edit of the ${part}, or choose “${label}”.`;
+    this.#consent = checkbox(label);
+    this.field.push(notice("warn", loss), this.#consent);
   }
 
   /** The members of the new record. */
   read() {
-    return this.isEdited ? this.#encode(this.control.value) : this.#original;
+    if (!this.isEdited) return this.#original;
+    if (this.#consent && !this.#consent.control.checked) throw new Error(this.#refusal);
+    return this.#encode(this.control.value);
   }
 }
 
-/** The text of a key or a value, and `encode`, which makes the members of a record from such a text. */
+/**
+ * The text of a key or a value, and `encode`, which makes the members of a record from such a text.
+ * `loss` says what any edit changes besides, if there is such a thing.
+ */
 function editableForm(part, record) {
   const content = record[part];
   const schema = record[`${part}Schema`];
@@ -91,10 +109,10 @@ function editableForm(part, record) {
   const base64 = record[`${part}Base64`];
   if (schema) {
     const origin = { [`${part}Schema`]: schema, [`${part}Message`]: record[`${part}Message`] };
-    const warning = record[`${part}Message`] ? " An edit drops any fields that this schema does not know." : "";
     return {
       text: JSON.stringify(content, null, 2),
-      hint: `JSON, written with the schema with ${schema}.${warning}`,
+      hint: `JSON, written with the schema with ${schema}.`,
+      loss: `${part}Original` in record && LOSSES[part],
       encode: text => ({ [part]: parseJSON(text, part), ...origin }),
     };
   }
@@ -114,11 +132,14 @@ function editableForm(part, record) {
       encode: text => ({ [`${part}Base64`]: text.replace(/\s/g, "") }),
     };
   }
+  // A text area turns every line end into a line feed.
+  const lineEnds = new Set(content?.match(/\r\n|\r|\n/g));
+  const [lineEnd] = lineEnds.size === 1 ? lineEnds : ["\n"];
   // Text is sent as base64 too, or the API would encode it with the topic's schema, which the original does not have.
   return {
     text: content ?? "",
-    hint: content?.includes("\r") ? "An edit turns its carriage returns into line feeds." : null,
-    encode: text => ({ [`${part}Base64`]: toBase64(text) }),
+    loss: lineEnds.size > 1 && `This ${part} has several kinds of line ends. An edit turns them all into line feeds.`,
+    encode: text => ({ [`${part}Base64`]: toBase64(text.replaceAll("\n", lineEnd)) }),
   };
 }
 
@@ -147,9 +168,11 @@ class HeaderEditor extends Editor {
   }
 }
 
+const shownName = header => header.key.replace(/[\r\n]/g, " ");
+
 /** A value that does not fit on a line is written as ‹null› or ‹base64 …›. */
 function headerLine(header) {
-  const name = header.key.replace(/[\r\n]/g, " ");
+  const name = shownName(header);
   if (header.valueBase64 == null) return `${name}=‹null›`;
   const { value } = asText(header);
   return value == null || /[\r\n\0‹]/.test(value) ? `${name}=‹base64 ${header.valueBase64}›` : `${name}=${value}`;
@@ -157,10 +180,11 @@ function headerLine(header) {
 
 function parseHeader(line, originals) {
   // The name of an original may have an equals sign, or spaces around it.
-  const names = originals.map(header => header.key).filter(name => line.startsWith(`${name}=`));
-  const [name] = names.toSorted((a, b) => b.length - a.length);
-  const [key, value] = name == null ? parse.pairs(line)[0] : [name, line.slice(name.length + 1)];
-  if (value === "‹null›") return { key, value: null };
+  const candidates = originals.filter(header => line.startsWith(`${shownName(header)}=`));
+  const [original] = candidates.toSorted((a, b) => b.key.length - a.key.length);
+  const [key, value] = original ? [original.key, line.slice(original.key.length + 1)] : parse.pairs(line)[0];
+  const name = { key, keyOriginal: original?.keyOriginal };
+  if (value === "‹null›") return { ...name, value: null };
   const [, valueBase64] = value.match(/^‹base64 (.*)›$/) ?? [];
-  return valueBase64 == null ? { key, value } : { key, valueBase64 };
+  return valueBase64 == null ? { ...name, value } : { ...name, valueBase64 };
 }
