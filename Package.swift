@@ -419,7 +419,8 @@ let featuresTargets: [Target] = [
             "BugInjection", "Bytes", "Controller", "LogStorage", "MartletCollections", "MartletConfiguration",
             "Metadata", "ObjectStorage", "Records",
         ]),
-    tests("Features/Remote/RemoteStorage", ["Bytes", "LogStorage", "Metadata", "ObjectStorage"]),
+    tests(
+        "Features/Remote/RemoteStorage", ["Bytes", "LogStorage", "MartletConfiguration", "Metadata", "ObjectStorage"]),
     library(
         "Features/Remote/RemoteService",
         [

@@ -19,6 +19,14 @@ extension BrokerSetting<Int64> {
             "offsets.retention.minutes", 10_080, .atLeast(1),
             about: "Minutes that a committed offset is kept when no member of its group reads the topic."))
 
+    public static let offsetsMinRetentionMinutes = Self(
+        int(
+            "martlet.offsets.min.retention.minutes", 0, .atLeast(0), update: .clusterWide,
+            about: """
+                Lower bound of offsets.retention.minutes. A restore, an import and the growth to a cluster set it to the \
+                value that the offsets had before.
+                """))
+
     public static let offsetsRetentionCheckIntervalMs = Self(
         long(
             "offsets.retention.check.interval.ms", 600_000, .atLeast(1),
@@ -129,6 +137,7 @@ extension BrokerKeys {
 
     private static let offsets = definitions(
         .offsetsTopicNumPartitions, .offsetsTopicReplicationFactor, .offsetsTopicSegmentBytes, .offsetsRetentionMinutes,
+        .offsetsMinRetentionMinutes,
         .offsetsRetentionCheckIntervalMs, .offsetMetadataMaxBytes)
 
     private static let classicAndConsumerGroups = definitions(

@@ -118,6 +118,7 @@ def test_a_dry_run_changes_nothing_and_names_what_is_lost(make_broker, backup, r
     original = make_broker(settings=backup.settings).start()
     create_topic(original, "cache", **{"martlet.remote.backup.enable": "false"})
     create_topic(original, "fleeting", **{"retention.ms": "1"})
+    produce(original, "fleeting", ["expired"])
     produce(original, "cache", ["not for the bucket"] * 4)
     backups.commit(original, "warmer", "cache", 4)
     checkpoint(original)
@@ -127,7 +128,7 @@ def test_a_dry_run_changes_nothing_and_names_what_is_lost(make_broker, backup, r
 
     assert "\ntopics    cache, fleeting" in plan
     assert "come back empty:\n  cache\n" in plan
-    assert "at once:\n  fleeting\n" in plan
+    assert "--keep-expired:\n  fleeting: all " in plan
     assert not (tmp_path / "new").exists()
     assert sorted(backup.folder.glob("*/*/*")) == before
     assert backup.files_with(b"not for the bucket") == []

@@ -207,7 +207,8 @@ final class BackupWorkload {
         let chosen = try read(point, of: store, from: site)
         return try onBucket(from: site) { bucket, completion in
             ClusterRestore(from: store, in: bucket).prepare(
-                chosen, for: target, url: Self.url, writesToBucket: true, completion: completion)
+                chosen, for: target, retention: RestoredRetention(of: chosen), url: Self.url, writesToBucket: true,
+                completion: completion)
         }
     }
 

@@ -174,10 +174,13 @@ package final class ClusterExamination {
     /// the address leads to the right one.
     private func querySettings(_ index: Int, _ client: Client) {
         let id = facts.nodes[index].id
-        client.admin.settings.describe(of: [.broker(id)], names: ["node.id", BrokerKeys.authorizerMode]) { results in
+        let retentionNames = TopicKey.retentionKeys.flatMap(\.brokerKeys).map(\.name)
+        let names = ["node.id", BrokerKeys.authorizerMode] + retentionNames
+        client.admin.settings.describe(of: [.broker(id)], names: names) { results in
             switch results.first {
             case .success(let settings)?:
                 self.facts.nodes[index].isItself = true
+                for setting in settings { self.facts.nodes[index].settings[setting.name] = setting.value }
                 if settings.contains(where: { $0.value == "observe" }) { self.facts.observesAcls = true }
             case .failure(let error)? where error.code == .broker(.invalidRequest):
                 self.facts.nodes[index].isItself = false

@@ -21,6 +21,8 @@ package struct ClusterFacts: Sendable {
         var features: [ClusterFeature] = []
         var directories: [DescribedLogDirectory] = []
         var directoryFailure: ClientError?
+        /// The broker's values of the settings that were requested, by name; empty if they are not known.
+        var settings: [String: String] = [:]
         var etcdProblems: [EtcdProblem] = []
         /// The number of partitions with a replica on this broker.
         var replicaCount = 0

@@ -46,6 +46,7 @@ extension Diagnosis {
         }
         for broker in cluster.fenced { examineFenced(broker, in: cluster) }
         examineVersions(cluster.nodes)
+        examineRetentionDefaults(of: cluster.nodes)
         examineAcls(of: cluster)
         examine(cluster.partitions)
         for queue in cluster.blockedQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }

@@ -1,5 +1,6 @@
 import MartletAdminCore
 import MartletBytes
+import MartletConfiguration
 import MartletKafkaClientCore
 import MartletPlainText
 
@@ -43,6 +44,20 @@ extension Diagnosis {
                     write them again, and raise the topic's retention. To clear this report, stop the workers and run \
                     martlet group reset-offsets \(group) --all-topics --to-current --execute
                     """)
+        }
+    }
+
+    mutating func examineRetentionDefaults(of nodes: [ClusterFacts.Node]) {
+        let described = nodes.filter { !$0.settings.isEmpty }
+        let defaults = described.map { TopicSettings(settings: BrokerSettings(), broker: $0.settings) }
+        for key in TopicKey.retentionKeys {
+            let texts = defaults.map { $0.effective(key).text }
+            guard Set(texts).count > 1, let name = key.brokerKeys.first?.name else { continue }
+            let values = zip(described, texts).map { "\($1.printable) on broker \($0.id)" }
+            find(
+                .warning, "broker.retention", "the brokers differ in \(name): \(named(values))",
+                why: "A topic without its own \(key.name) may lose records when it moves, or gets another leader.",
+                fix: "martlet config set --broker default \(name)=VALUE, and unset it for single brokers")
         }
     }
 }

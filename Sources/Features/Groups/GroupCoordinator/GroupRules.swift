@@ -85,7 +85,7 @@ public struct GroupRules: Sendable {
         initialRebalanceDelay = live[.groupInitialRebalanceDelayMs]
         maximumSize = Int(live[.groupMaxSize])
         maximumMetadataBytes = Int(live[.offsetMetadataMaxBytes])
-        offsetRetention = live[.offsetsRetentionMinutes] * 60_000
+        offsetRetention = live.offsetsRetentionMinutes * 60_000
         offsetExpiryInterval = live[.offsetsRetentionCheckIntervalMs]
         assignors = live[.groupConsumerAssignors].filter { !$0.isEmpty }.map { Name($0) }
         // As in Kafka, share groups do not depend on this list.

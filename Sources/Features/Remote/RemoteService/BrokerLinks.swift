@@ -78,5 +78,7 @@ extension StepResponse {
                     partition: LedPartition(key: key, leaderEpoch: LeaderEpoch(cut.leaderEpoch)),
                     offsets: cut.startOffset..<cut.endOffset)
             }, oldestRewriteRound: response.oldestRewriteRound < 0 ? nil : response.oldestRewriteRound)
+        let texts = Dictionary(response.retentionDefaults.map { ($0.name, $0.value) }) { first, _ in first }
+        if !texts.isEmpty { retentionDefaults = RetentionDefaults(texts: texts) }
     }
 }

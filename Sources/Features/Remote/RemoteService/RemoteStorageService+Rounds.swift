@@ -1,4 +1,5 @@
 import MartletBrokerCore
+import MartletConfiguration
 import MartletMetadata
 import MartletRemoteStorage
 import MartletRuntime
@@ -16,7 +17,7 @@ extension RemoteStorageService {
         guard setup != nil else { return completion(StepResponse(problem: "it has no martlet.remote.url")) }
         switch step {
         case .ping:
-            onAllShards(failure: "it is stopping", completion: completion) { !$0.hasEnded }
+            ping(completion: completion)
         case .freeze, .cut:
             onAllShards(failure: "it is stopping", completion: completion) { service in
                 service.cuts.take(for: round, freezes: step == .freeze)
@@ -27,6 +28,16 @@ extension RemoteStorageService {
         case .upload:
             upload(round, timeLimitMs: timeLimitMs, completion: completion)
         }
+    }
+
+    private func ping(completion: @escaping (StepResponse) -> Void) {
+        let defaults = RetentionDefaults(of: view.liveSettings.settings)
+        let respond = { (outcome: StepResponse) in
+            var response = outcome
+            response.retentionDefaults = defaults
+            completion(response)
+        }
+        onAllShards(failure: "it is stopping", completion: respond) { !$0.hasEnded }
     }
 
     private func onAllShards(

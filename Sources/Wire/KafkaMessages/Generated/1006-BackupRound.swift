@@ -58,6 +58,7 @@ public struct BackupRoundResponse: KafkaResponse {
     public var errorMessage: String? = nil
     public var oldestRewriteRound: Int64 = -1
     public var cuts: [ReportedCut] = []
+    public var retentionDefaults: [RetentionDefault] = []
 
     public init() {}
 
@@ -66,11 +67,13 @@ public struct BackupRoundResponse: KafkaResponse {
         errorMessage: String? = nil,
         oldestRewriteRound: Int64 = -1,
         cuts: [ReportedCut] = [],
+        retentionDefaults: [RetentionDefault] = [],
     ) {
         self.errorCode = errorCode
         self.errorMessage = errorMessage
         self.oldestRewriteRound = oldestRewriteRound
         self.cuts = cuts
+        self.retentionDefaults = retentionDefaults
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -79,7 +82,13 @@ public struct BackupRoundResponse: KafkaResponse {
         errorMessage = try cursor.nullableString(compact: true)
         oldestRewriteRound = try cursor.int64()
         cuts = try cursor.array(compact: true, version: version)
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 0: retentionDefaults = try field.array(compact: true, version: version)
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -88,7 +97,13 @@ public struct BackupRoundResponse: KafkaResponse {
         try writer.write(errorMessage, compact: true)
         writer.write(oldestRewriteRound)
         try writer.writeArray(cuts, compact: true, version: version)
-        writer.writeUnsignedVarint(0)
+        let hasRetentionDefaults = !retentionDefaults.isEmpty
+        writer.writeTagCount(hasRetentionDefaults)
+        if hasRetentionDefaults {
+            let start = writer.beginTaggedField(0)
+            try writer.writeArray(retentionDefaults, compact: true, version: version)
+            writer.insertSize(at: start)
+        }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
@@ -137,5 +152,34 @@ public struct BackupRoundResponse: KafkaResponse {
         }
 
         public static func minimumSize(version: Int16) -> Int { 41 }
+    }
+
+    public struct RetentionDefault: KafkaStructure {
+        public var name: String = ""
+        public var value: String = ""
+
+        public init() {}
+
+        public init(
+            name: String = "",
+            value: String = "",
+        ) {
+            self.name = name
+            self.value = value
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            name = try cursor.string(compact: true)
+            value = try cursor.string(compact: true)
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(name, compact: true)
+            try writer.write(value, compact: true)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 3 }
     }
 }

@@ -23,6 +23,8 @@ struct RemoteRestoreCommand: ParsableCommand {
                 martlet.metadata.store names, or else in the broker's log directory. That place has to be empty. The \
                 brokers download the records when they start.
 
+                Topics keep the retention and compaction settings that were in effect, whatever the new brokers' files say.
+
                 The new cluster gets a store of its own at the same URL, so the original cluster may go on running.
                 """,
             examples: [
@@ -53,6 +55,8 @@ struct RemoteRestoreCommand: ParsableCommand {
     var allowDamage = false
     @Flag(help: "Write nothing to the bucket, because it is a read-only copy. No cluster may delete from it meanwhile.")
     var noPin = false
+    @Flag(help: "Turn off the retention of topics with expired records, and extend that of offsets by the point's age.")
+    var keepExpired = false
     @Flag(help: "Only show what would be restored.")
     var dryRun = false
     @OptionGroup var options: StoreOptions
@@ -78,12 +82,19 @@ struct RemoteRestoreCommand: ParsableCommand {
             ClusterRestore(from: store, in: bucket).choose(
                 selection, allowsPartial: allowPartial, allowsDamage: allowDamage, completion: completion)
         }
-        let plan = RestorePlan(choice: choice, target: target, configuration: configuration, nowMs: nowMs)
+        let retention = RestoredRetention(of: choice.point)
+        let expired: [ExpiredRecords] = try session.run { bucket, completion in
+            ExpiryForecast(of: choice.point, in: bucket, nowMs: nowMs).run(with: retention, completion: completion)
+        }
+        let retentionPlan = RetentionPlan(
+            retention, expired: expired, keepsExpired: keepExpired, pointTime: choice.point.name.time, nowMs: nowMs)
+        let plan = RestorePlan(choice: choice, target: target, retention: retentionPlan, nowMs: nowMs)
         if output.json { terminal.writeError(plan.text) } else { try terminal.write(plan.text) }
         guard !dryRun else {
             let subject: KeyValuePairs<String, JSON?> = [
                 "point": .string("\(choice.point.name)"), "time": .integer(choice.point.name.time),
                 "isComplete": .bool(choice.point.name.isComplete), "topics": .array(plan.topicNames.map(JSON.string)),
+                "retention": retentionPlan.json,
             ]
             return try terminal.write(
                 output.choose("\nnothing was changed: this was a dry run\n", result: "planned", subject))
@@ -91,7 +102,8 @@ struct RemoteRestoreCommand: ParsableCommand {
 
         let image: ClusterImage = try session.run { bucket, completion in
             ClusterRestore(from: store, in: bucket).prepare(
-                choice.point, for: target, url: "\(options.url)", writesToBucket: !noPin, completion: completion)
+                choice.point, for: target, retention: retentionPlan.settings, url: "\(options.url)",
+                writesToBucket: !noPin, completion: completion)
         }
         let newStore = image.remote.store.map { "\($0.id)" } ?? ""
         do {
@@ -103,7 +115,8 @@ struct RemoteRestoreCommand: ParsableCommand {
         try terminal.write(
             output.choose(
                 conclusion(for: target, store: newStore), result: "restored",
-                ["point": .string("\(choice.point.name)"), "store": .string(newStore)]))
+                ["point": .string("\(choice.point.name)"), "store": .string(newStore), "retention": retentionPlan.json])
+        )
     }
 
     private func target(of configuration: BrokerConfiguration) throws -> RestoreTarget {

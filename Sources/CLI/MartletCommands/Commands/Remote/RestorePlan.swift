@@ -12,8 +12,7 @@ struct RestorePlan {
 
     let choice: ClusterRestore.Choice
     let target: RestoreTarget
-    /// That of a new broker.
-    let configuration: BrokerConfiguration
+    let retention: RetentionPlan
     /// Milliseconds since 1970.
     let nowMs: Int64
 
@@ -60,13 +59,14 @@ struct RestorePlan {
         add(
             "These of their partitions had no leader, and begin at offset 0. Reset the groups that read them",
             partitionsWithoutEnd)
-        add("Retention will delete all records of these topics at once", expiredTopics)
+        for (title, items) in retention.sections { add(title, items) }
         add("These topics get fewer replicas", topicsWithFewerReplicas)
         add("These topics keep their one replica. 'martlet cluster move' adds more", unreplicatedTopics)
         add(
             "These mirrors are paused, and need their passwords and certificates again",
             image.mirrors.settings.keys.sorted())
         add("These settings of single brokers do not come back", brokerSettings)
+        lines.append(retention.offsetsText)
         lines.append("Permissions and passwords that were revoked since that time are valid again.")
         return lines.map { "\($0.printable)\n" }.joined()
     }
@@ -83,15 +83,6 @@ struct RestorePlan {
     private var partitionsWithoutEnd: [String] {
         let unknown = point.shortfalls.filter { $0.endOffset == nil && !image.isBackedUp($0.partition.topicID) }
         return unknown.map { image.topics.name(of: $0.partition) }
-    }
-
-    /// Those whose `retention.ms` is less than the point's age.
-    private var expiredTopics: [String] {
-        let defaults = image.topicSettings(configuration.settings, brokerId: .none).defaults()
-        return topics.filter { topic in
-            let settings = defaults.overridden(by: image.configuration(of: .topic(topic.name)))
-            return settings.cleanupPolicy.contains(.delete) && settings.retentionMilliseconds ?? .max < ageMs
-        }.map(\.name)
     }
 
     private var topicsWithFewerReplicas: [String] {

@@ -28,6 +28,10 @@ enum BackupRoundHandler {
                     leaderEpoch: cut.partition.leaderEpoch.rawValue, startOffset: cut.offsets.lowerBound,
                     endOffset: cut.offsets.upperBound)
             }
+            let defaults = outcome.retentionDefaults?.texts ?? [:]
+            response.retentionDefaults = defaults.sorted { $0.key < $1.key }.map { name, text in
+                BackupRoundResponse.RetentionDefault(name: name, value: text)
+            }
             respond(response)
         }
     }

@@ -6,7 +6,8 @@ import MartletRecords
 struct ObjectFormat {
     static let identity = ObjectFormat(signature: "MRTI", version: 0)
     static let manifest = ObjectFormat(signature: "MRTM", version: 1)
-    static let point = ObjectFormat(signature: "MRTP", version: 0)
+    static let point = ObjectFormat(signature: "MRTP", version: 1)
+    static let pointWithoutDefaults = ObjectFormat(signature: "MRTP", version: 0)
 
     let signature: String
     /// The version that is written. All earlier ones can be read.

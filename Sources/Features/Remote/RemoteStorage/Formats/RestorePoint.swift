@@ -18,6 +18,9 @@ public struct RestorePoint: Sendable {
     public let image: ClusterImage
     /// Those of topics that are not backed up, and in a partial point others too.
     public let shortfalls: [Shortfall]
+    /// Those of the brokers that took part in the round. It is empty if one of them ran a version that reports none. The
+    /// point is then stored in version 0, which that broker can read when it collects garbage.
+    var retentionDefaults: [NodeID: RetentionDefaults] = [:]
 
     /// No later pointer refers to an object of an earlier round, unless this point refers to it too.
     var fence: Int64 { image.remote.store?.fence ?? 0 }
@@ -67,7 +70,8 @@ extension ClusterImage {
 
 extension RestorePoint {
     var encoded: [UInt8] {
-        ObjectFormat.point.encode { writer in
+        let format: ObjectFormat = retentionDefaults.isEmpty ? .pointWithoutDefaults : .point
+        return format.encode { writer in
             writer.writeField(name.description)
             writer.writeField(clusterID)
             writer.writeUnsignedVarint(UInt32(shortfalls.count))
@@ -83,11 +87,17 @@ extension RestorePoint {
                 record.encode(into: &writer)
                 writer.insertSize(at: start)
             }
+            guard format.version >= 1 else { return }
+            writer.writeUnsignedVarint(UInt32(retentionDefaults.count))
+            for (broker, defaults) in retentionDefaults.sorted(by: { $0.key < $1.key }) {
+                writer.writeVarint(broker.rawValue)
+                defaults.encode(into: &writer)
+            }
         }
     }
 
     static func decode(_ bytes: [UInt8], of key: ObjectKey) -> Result<RestorePoint, RemoteError> {
-        ObjectFormat.point.decode(bytes, of: key) { cursor, _ in
+        ObjectFormat.point.decode(bytes, of: key) { cursor, version in
             guard let name = PointName(try cursor.field()) else { throw DecodeError.invalidText }
             let clusterID = try cursor.field()
             let shortfalls = try cursor.elements(minimumSize: 18) { cursor throws(DecodeError) in
@@ -102,7 +112,13 @@ extension RestorePoint {
             guard let image = ClusterImage(replaying: records), image.remote.store != nil else {
                 throw DecodeError.unexpectedNull
             }
-            return RestorePoint(name: name, clusterID: clusterID, image: image, shortfalls: shortfalls)
+            var point = RestorePoint(name: name, clusterID: clusterID, image: image, shortfalls: shortfalls)
+            guard version >= 1 else { return point }
+            let defaults = try cursor.elements(minimumSize: 2) { cursor throws(DecodeError) in
+                (NodeID(try cursor.varint()), try RetentionDefaults(from: &cursor))
+            }
+            point.retentionDefaults = Dictionary(defaults) { first, _ in first }
+            return point
         }
     }
 }

@@ -113,13 +113,13 @@ public struct ClusterRestore {
     ///     cluster has no backup.
     ///   - completion: gets the first metadata of the new cluster.
     public func prepare(
-        _ point: RestorePoint, for target: RestoreTarget, url: String, writesToBucket: Bool,
-        completion: @escaping RemoteCompletion<ClusterImage>
+        _ point: RestorePoint, for target: RestoreTarget, retention: RestoredRetention, url: String,
+        writesToBucket: Bool, completion: @escaping RemoteCompletion<ClusterImage>
     ) {
         let environment = bucket.environment
         let newStore = RemoteStore(
             id: StoreID(environment.randomNumber()), url: url, lender: store, creationTime: environment.wallClockMs)
-        let image = RestoredMetadata(from: point, for: target, store: newStore).image
+        let image = RestoredMetadata(from: point, for: target, retention: retention, store: newStore).image
         guard writesToBucket else { return completion(.success(image)) }
         let identity = StoreIdentity(of: newStore, clusterID: "")
         let created = orFail(completion) {

@@ -26,13 +26,15 @@ struct RestoredMetadata {
 
     private let point: RestorePoint
     private let target: RestoreTarget
+    private let retention: RestoredRetention
     private let store: RemoteStore
     private var original: ClusterImage { point.image }
 
     /// - Parameter store: that of the new cluster.
-    init(from point: RestorePoint, for target: RestoreTarget, store: RemoteStore) {
+    init(from point: RestorePoint, for target: RestoreTarget, retention: RestoredRetention, store: RemoteStore) {
         self.point = point
         self.target = target
+        self.retention = retention
         self.store = store
     }
 
@@ -55,6 +57,7 @@ struct RestoredMetadata {
                 records.append(record)
             }
         }
+        records += retention.records
         let firstProducerID = original.nextProducerId &+ Self.skippedProducerIDs
         records.append(.producerIds(ProducerIdsRecord(brokerId: .none, brokerEpoch: .unknown, nextId: firstProducerID)))
         records.append(.remote(.firstProducerID(firstProducerID)))

@@ -39,6 +39,7 @@ final class Round {
     private var participants: [BrokerImage] = []
     /// Whether there was an instant at which all brokers were frozen.
     private var hasOneInstant = false
+    private var retentionDefaults: [NodeID: RetentionDefaults] = [:]
     private var cutTime: Int64 = 0
     private var problems: [String] = []
 
@@ -92,7 +93,11 @@ final class Round {
     private func takeCut() {
         askParticipants(to: .ping, timeoutMs: Self.shortTimeoutMs) { [self] responses in
             let haveAllResponded = responses.allSatisfy { $0.problem == nil }
-            participants = zip(participants, responses).filter { $1.problem == nil }.map(\.0)
+            let responders = zip(participants, responses).filter { $1.problem == nil }
+            participants = responders.map(\.0)
+            if responders.allSatisfy({ $1.retentionDefaults != nil }) {
+                for (broker, response) in responders { retentionDefaults[broker.id] = response.retentionDefaults }
+            }
             if haveAllResponded, !PlantedBug.cutWithoutFreeze.isOn { return freeze() }
             cutTime = bucket.environment.wallClockMs
             hasOneInstant = haveAllResponded
@@ -140,7 +145,8 @@ final class Round {
             round: number, time: cutTime, isComplete: hasOneInstant && comparison.isExact,
             floor: points.nextFloor(now: bucket.environment.expiryClockMs, settings: driver.settings), token: token)
         let point = RestorePoint(
-            name: name, clusterID: driver.clusterID, image: image, shortfalls: comparison.shortfalls)
+            name: name, clusterID: driver.clusterID, image: image, shortfalls: comparison.shortfalls,
+            retentionDefaults: retentionDefaults)
         let oldestRewriteRound = responses.compactMap(\.oldestRewriteRound).min()
         let outcome = RoundOutcome(
             point: name, problems: problems, earlierPoints: points, image: imageAtEnd,

@@ -14,7 +14,7 @@ public struct RoundID: Sendable, Equatable {
 
 /// What the driver of a round asks of a broker. The raw values are those of the request BackupRound.
 public enum RoundStep: Int8, Sendable {
-    /// Only respond. The others must not stand still while the driver waits for a broker that is down.
+    /// Only report the defaults of retention. The others must not stand still while the driver waits for a broker that is down.
     case ping
     /// Keep the high watermarks where they are, and note them as the cut.
     case freeze
@@ -45,6 +45,8 @@ public struct StepResponse: Sendable {
     public var cuts: [ReportedCut]
     /// After `upload`: see `Uploader.oldestRewriteRound`.
     public var oldestRewriteRound: Int64?
+    /// After `ping`; nil from a broker of an earlier version.
+    public var retentionDefaults: RetentionDefaults?
 
     public init(problem: String? = nil, cuts: [ReportedCut] = [], oldestRewriteRound: Int64? = nil) {
         self.problem = problem

@@ -72,6 +72,13 @@ struct ClusterDiagnosisTests {
         ("warning broker.logs.uncleanable", { $0.nodes[0].directories[0].uncleanable = [orders] }),
         ("warning broker.directory.space", { $0.nodes[0].directories = [directory(usable: 4 << 30)] }),
         ("error broker.directory.space", { $0.nodes[0].directories = [directory(usable: 1 << 20)] }),
+        (
+            "warning broker.retention",
+            {
+                $0.nodes[0].settings = ["log.retention.ms": "-1", "log.retention.hours": "168"]
+                $0.nodes[1].settings = ["log.retention.hours": "168"]
+            }
+        ),
         ("error etcd.unavailable", { $0.nodes[1].etcdProblems = [.unavailable] }),
         ("error etcd.space", { $0.nodes[0].etcdProblems = [.nearlyFull] }),
         ("error etcd.full", { $0.nodes[0].etcdProblems = [.nearlyFull, .full] }),

@@ -14,7 +14,8 @@ import Testing
     private let point = RestorePoint(
         name: Samples.name(round: 10, time: 99), clusterID: "cluster",
         image: Samples.image([Samples.record(of: Samples.pointer(2..<12))]),
-        shortfalls: [RestorePoint.Shortfall(partition: Samples.partition, endOffset: nil)])
+        shortfalls: [RestorePoint.Shortfall(partition: Samples.partition, endOffset: nil)],
+        retentionDefaults: [1: RetentionDefaults(texts: ["retention.ms": "-1"])])
 
     private func withChecksum(_ content: some Sequence<UInt8>) -> [UInt8] {
         let bytes = Array(content)
@@ -28,6 +29,15 @@ import Testing
         #expect(decoded.name == point.name)
         #expect(decoded.shortfalls == point.shortfalls)
         #expect(decoded.image == point.image)
+        #expect(decoded.retentionDefaults == point.retentionDefaults)
+    }
+
+    @Test func aPointWithoutDefaultsHasTheVersionThatEarlierBrokersRead() throws {
+        var old = point
+        old.retentionDefaults = [:]
+        #expect(point.encoded[4] == 1)
+        #expect(old.encoded[4] == 0)
+        #expect(try RestorePoint.decode(old.encoded, of: key).get().image == point.image)
     }
 
     private static var indexedEntry: ManifestEntry {
