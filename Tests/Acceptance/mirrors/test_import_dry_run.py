@@ -7,6 +7,7 @@ import pytest
 
 from testkit import clients, mirrors, registries, secured, transactions
 from testkit.cli import call, findings, run
+from testkit.clusters import Cluster
 from testkit.reserved_ports import reserve_port
 
 pytestmark = pytest.mark.martlet
@@ -83,3 +84,19 @@ def test_a_topic_that_may_not_be_read_is_an_error(make_broker, target):
         call(source, "acl", "grant", "ANONYMOUS", operation, "closed")
     done = run(target, "import", "--from", source.address, "--dry-run")
     assert done.returncode == 1 and findings(done.stdout)["topic.unreadable"].endswith("--exclude:\n      closed")
+
+
+def test_topics_and_offsets_keep_the_retention_of_the_source(tmp_path, target):
+    cluster = Cluster(tmp_path, {"offsets.retention.minutes": 99_999})
+    for node, broker in enumerate(cluster.brokers, 1):
+        broker.settings["log.retention.ms"] = f"{node}000000000"
+    with cluster:
+        for node in "123":
+            clients.create_topic(cluster, f"on-{node}")
+            cluster.call("cluster", "move", f"on-{node}", "--to", node)
+        listed = call(target, "import", "--from", cluster.address, "--dry-run")
+        assert "martlet.offsets.min.retention.minutes=99999" in listed
+        call(target, "import", "--from", cluster.address)
+    assert "99999" in call(target, "config", "get", "--broker", "default")
+    for node in "123":
+        assert f"{node}000000000" in call(target, "config", "get", "--topic", f"on-{node}", "retention.ms")

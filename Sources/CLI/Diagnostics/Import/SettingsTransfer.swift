@@ -52,11 +52,22 @@ package struct SettingsTransfer {
                 withoutEffect.append(name)
             }
         }
+        keepOffsets(facts)
         for (group, settings) in facts.source.groupSettings.sorted(by: { $0.key < $1.key }) {
             for (name, value) in settings.sorted(by: { $0.key < $1.key })
             where facts.target.groupSettings[group]?[name] == nil {
                 changes.append((.group(group), SettingOverride(name: name, value: value)))
             }
         }
+    }
+
+    /// Keeps the offsets of idle groups for as long as the source would, also where that is its built-in default.
+    private mutating func keepOffsets(_ facts: ImportFacts) {
+        let minimum = BrokerSetting.offsetsMinRetentionMinutes.name
+        let names = [BrokerSetting.offsetsRetentionMinutes.name, minimum]
+        let atSource = names.compactMap { facts.source[$0] }.compactMap { Int32($0) }.max()
+        let here = names.compactMap { facts.target[$0] }.compactMap { Int32($0) }.max()
+        guard let atSource, let here, atSource > here else { return }
+        changes.append((.brokerDefaults, SettingOverride(name: minimum, value: "\(atSource)")))
     }
 }

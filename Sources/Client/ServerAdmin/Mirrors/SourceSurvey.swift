@@ -34,18 +34,25 @@ public struct SourceSurvey {
                             name: $0.name, id: $0.id, partitionCount: Int32(clamping: $0.partitions.count),
                             replicationFactor: Int16(clamping: $0.partitions.map(\.replicas.count).min() ?? 1))
                     }
-                client?.admin.survey.addSettings(to: topics[...], []) { completion($0.map { (cluster, $0) }) }
+                let byLeader = topics.sorted { cluster.firstLeader(of: $0) ?? -1 < cluster.firstLeader(of: $1) ?? -1 }
+                client?.admin.survey.addSettings(to: byLeader[...], of: cluster, []) { result in
+                    completion(result.map { described in (cluster, described.sorted { $0.name < $1.name }) })
+                }
             }
         }
     }
 
+    /// Asks a leader of each topic. A broker describes a topic with its own defaults, even if it has no replica of it.
     private func addSettings(
-        to rest: ArraySlice<SourceTopic>, _ done: consuming [SourceTopic],
+        to rest: ArraySlice<SourceTopic>, of cluster: ClusterMetadata, _ done: consuming [SourceTopic],
         completion: @escaping (Result<[SourceTopic], ClientError>) -> Void
     ) {
-        let (some, known) = (rest.prefix(200), done)
-        guard !some.isEmpty else { return completion(.success(known)) }
-        client.admin.settings.describe(of: some.map { .topic($0.name) }) { [weak client] results in
+        let known = done
+        guard let first = rest.first else { return completion(.success(known)) }
+        let leader = cluster.firstLeader(of: first)
+        let some = rest.prefix(200).prefix { cluster.firstLeader(of: $0) == leader }
+        let broker: Destination? = leader.map { .node($0) }
+        client.admin.settings.describe(of: some.map { .topic($0.name) }, at: broker) { [weak client] results in
             var described = known
             for (var topic, result) in zip(some, results) {
                 switch result {
@@ -58,7 +65,8 @@ public struct SourceSurvey {
                     described.append(topic)
                 }
             }
-            client?.admin.survey.addSettings(to: rest.dropFirst(some.count), described, completion: completion)
+            client?.admin.survey.addSettings(
+                to: rest.dropFirst(some.count), of: cluster, described, completion: completion)
         }
     }
 
@@ -142,5 +150,12 @@ public struct SourceSurvey {
             }
             completion(result.map { Origins($0.registryOrigins).adding($0.clusterId) })
         }
+    }
+}
+
+extension ClusterMetadata {
+    /// The leader of the first partition that has one.
+    fileprivate func firstLeader(of topic: SourceTopic) -> Int32? {
+        topics[topic.name]?.partitions.first { $0.leader != nil }?.leader
     }
 }

@@ -313,6 +313,15 @@ struct MirrorTests {
         #expect(cluster.controller.image.configuration(of: .topic("t")) == expected)
     }
 
+    @Test func theRetentionOfAMirroredTopicDependsOnNoBrokersFile() throws {
+        var cluster = try TestCluster(mirror: [:])
+        let builtIn = ["retention.ms": "604800000", "retention.bytes": "-1", "cleanup.policy": "delete"]
+        try cluster.align([source("t", settings: builtIn)])
+        var own = cluster.image.configuration(of: .topic("t"))
+        own["martlet.mirror.origins"] = nil
+        #expect(own == builtIn)
+    }
+
     @Test func aReplacedLeaderNotesNothingAndAnEndIsFinal() throws {
         var cluster = try TestCluster(mirror: [:])
         try cluster.align([source("t")])

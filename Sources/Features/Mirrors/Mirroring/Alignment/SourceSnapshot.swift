@@ -31,11 +31,10 @@ public struct SourceTopic: Sendable {
         .remoteCopyLagBytes, .remoteCopyLagMs, .mirrorOrigins,
     ]
 
-    /// The settings that decide which records are kept and accepted. A mirrored topic has the source's values also
-    /// where these are defaults.
+    /// The settings that decide which records are accepted, and how soon they are compacted. A mirrored topic has the
+    /// source's values also where these are defaults.
     private static let ofRecords: Set<TopicKey> = [
-        .cleanupPolicy, .retentionMs, .retentionBytes, .deleteRetentionMs, .minCompactionLagMs, .maxCompactionLagMs,
-        .messageTimestampType, .compressionType, .maxMessageBytes, .minInSyncReplicas,
+        .minCleanableDirtyRatio, .messageTimestampType, .compressionType, .maxMessageBytes, .minInSyncReplicas,
     ]
 
     /// The keys that a mirror sets and unsets in its topics.
@@ -58,6 +57,9 @@ public struct SourceTopic: Sendable {
 
     /// The overrides that a mirrored topic needs in order to behave like this one.
     ///
+    /// They include `TopicKey.retentionKeys` even where the target has the same default. That is the default of only one
+    /// broker, and another one may have a shorter retention in its file.
+    ///
     /// - Parameter defaults: gives the value that a topic of the target has without a setting of its own; nil if that is not known.
     public func mirroredSettings(replicationFactor: Int16, defaults: (TopicKey) -> String?) -> [String: String] {
         var mirrored: [String: String] = [:]
@@ -67,7 +69,8 @@ public struct SourceTopic: Sendable {
             if key == .minInSyncReplicas, replicationFactor < self.replicationFactor { continue }
             let differs = SourceTopic.ofRecords.contains(key) && value != defaults(key)
             let isWeaker = key == .minInSyncReplicas && Int(value) ?? 0 < defaults(key).flatMap { Int($0) } ?? 0
-            if ownKeys.contains(key.name) || differs && !isWeaker { mirrored[key.name] = value }
+            let isAlwaysSet = ownKeys.contains(key.name) || TopicKey.retentionKeys.contains(key)
+            if isAlwaysSet || differs && !isWeaker { mirrored[key.name] = value }
         }
         return mirrored
     }
