@@ -121,7 +121,7 @@ package final class ControlThread {
 
     /// Stores this broker's values of the settings that all brokers of a cluster need to have in common.
     private func shareSettings() {
-        controllerEvents.bootstrap(isShared: true) { [self] isStored in
+        controllerEvents.bootstrap(isShared: true, hasGrown: true) { [self] isStored in
             if !isStored { loop.schedule(after: .seconds(1)) { [self] in shareSettings() } }
         }
     }

@@ -34,10 +34,13 @@ final class ControllerEventManager {
     ///
     /// - Parameters:
     ///   - isShared: whether other brokers decide over the same metadata.
+    ///   - hasGrown: whether this broker was alone until now.
     ///   - completion: receives whether that succeeded.
-    func bootstrap(isShared: Bool, completion: @escaping (Bool) -> Void) {
+    func bootstrap(isShared: Bool, hasGrown: Bool = false, completion: @escaping (Bool) -> Void) {
         decide { controller, random in
-            let records = controller.bootstrap(isShared: isShared).records + controller.initialUsers(using: &random)
+            let records =
+                controller.bootstrap(isShared: isShared, hasGrown: hasGrown).records
+                + controller.initialUsers(using: &random)
             return Decision(records: records, conclude: completion)
         }
     }

@@ -41,7 +41,8 @@ extension Controller {
     ///
     /// - Parameter isShared: whether other brokers may join. Then this broker's values of all settings on which decisions
     ///   depend become those of the cluster, also if the cluster began with a broker that was alone.
-    public func bootstrap(isShared: Bool = false) -> ControllerResult<Void> {
+    /// - Parameter hasGrown: whether this broker was alone until now. If it has shrunk before, its metadata does not show that.
+    public func bootstrap(isShared: Bool = false, hasGrown: Bool = false) -> ControllerResult<Void> {
         var records: [MetadataRecord] = []
         if image.features.isEmpty {
             records = FinalizedFeatures.initial.map { feature in
@@ -57,6 +58,7 @@ extension Controller {
             }
             records += update.records
         }
+        if hasGrown || isShared && !image.isShared { records += sharedRetention() }
         records += ownTopicPolicy(isShared: isShared || image.isShared)
         return ControllerResult(records: records, reply: ())
     }
