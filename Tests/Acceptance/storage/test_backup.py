@@ -118,6 +118,15 @@ def test_a_restore_without_its_archive_deletes_nothing(make_broker):
     assert consumed(broker.start()) == list(range(100))
 
 
+def test_an_archive_is_not_restored_under_other_settings(make_broker):
+    broker = make_broker(settings={"log.retention.ms": -1}).start()
+    machine = Machine(broker)
+    machine.run(*blocks("Back up a broker"))
+    machine.config.write_text(machine.config.read_text().replace("log.retention.ms=-1\n", ""))
+    with pytest.raises(AssertionError, match="< log.retention.ms=-1"):
+        machine.run(*blocks("Restore one broker"))
+
+
 @pytest.mark.parametrize("loss", ["empty", pytest.param("snapshot", marks=pytest.mark.nightly)])
 def test_a_cluster_is_recovered_when_no_broker_runs(tmp_path, loss):
     with Cluster(tmp_path) as cluster:
