@@ -138,6 +138,14 @@ static bool allow_only_http(martlet_curl_request *request) {
 #pragma GCC diagnostic pop
 }
 
+/* From version 7.87 on, the library keeps a file's authorities for a day, and would not notice that it was renewed. */
+static bool trust_only(martlet_curl_request *request, const char *authorities) {
+    /* Earlier versions refuse this option, and have no such cache. */
+    (void)SET(CURLOPT_CA_CACHE_TIMEOUT, 0L);
+    /* Debian's library also has a default folder of authorities, which would count beside the file. */
+    return SET(CURLOPT_CAINFO, authorities) && SET(CURLOPT_CAPATH, (const char *)NULL);
+}
+
 static bool prepare(martlet_curl_request *request, const martlet_curl_settings *settings) {
     const char *text = settings->authorities_text;
     struct curl_blob authorities = {(void *)text, text ? strlen(text) : 0, CURL_BLOB_COPY};
@@ -157,9 +165,7 @@ static bool prepare(martlet_curl_request *request, const martlet_curl_settings *
                              SET(CURLOPT_POSTFIELDS, settings->body))) &&
         (!settings->method || SET(CURLOPT_CUSTOMREQUEST, settings->method)) &&
         (!settings->needs_new_connection || SET(CURLOPT_FRESH_CONNECT, 1L)) &&
-        /* Debian's library also has a default folder of authorities, which would count beside the file. */
-        (!settings->authorities ||
-         (SET(CURLOPT_CAINFO, settings->authorities) && SET(CURLOPT_CAPATH, (const char *)NULL))) &&
+        (!settings->authorities || trust_only(request, settings->authorities)) &&
         (!text || SET(CURLOPT_CAINFO_BLOB, &authorities)) &&
         (!settings->certificate || SET(CURLOPT_SSLCERT, settings->certificate)) &&
         (!settings->key || SET(CURLOPT_SSLKEY, settings->key));
