@@ -102,11 +102,11 @@ public final class EtcdGateway: EtcdClient {
                 do throws(HTTPClientError) {
                     httpResponse = try result.get()
                 } catch {
-                    throw .other(.noResponse("\(error)"))
+                    throw .other(error.isTLSRefusal ? .tlsRefused("\(error)") : .noResponse("\(error)"))
                 }
                 completion(.success(try read(try GatewayResponse.json(httpResponse))))
             } catch {
-                if case .other(.noResponse) = error {
+                if error.isOfEndpoint {
                     leave(usedEndpoint)
                     forget(usedToken)
                 }

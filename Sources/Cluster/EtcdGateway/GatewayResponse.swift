@@ -8,9 +8,17 @@ enum GatewayError: Error, Equatable {
     case token(String)
     case other(EtcdError)
 
+    /// Whether another endpoint may do better.
+    var isOfEndpoint: Bool {
+        switch self {
+        case .other(.noResponse), .other(.tlsRefused): true
+        default: false
+        }
+    }
+
     var etcdError: EtcdError {
         switch self {
-        case .token(let reason): .refused(reason)
+        case .token(let reason): .loginRefused(reason)
         case .other(let error): error
         }
     }
@@ -20,6 +28,10 @@ enum GatewayError: Error, Equatable {
 enum GatewayResponse {
     /// Reads a response with a JSON object.
     static func json(_ httpResponse: HTTPClientResponse) throws(GatewayError) -> JSON {
+        // With logins turned on, the gateway refuses such a certificate in plain text.
+        if httpResponse.body.starts(with: "CommonName of client".utf8) {
+            throw .other(.tlsRefused("etcd's gateway accepts no client certificate with a common name"))
+        }
         let json: JSON
         do throws(JSONError) {
             json = try JSON(httpResponse.body)
@@ -100,7 +112,10 @@ enum GatewayResponse {
         case 3 where reason.contains("too large"): return .other(.tooLarge(reason))
         case 8 where reason.contains("space exceeded"): return .other(.full(reason))
         case 8 where reason.contains("larger than max"): return .other(.tooLarge(reason))
-        case 3, 5, 6, 7, 9, 11, 12: return .other(.refused(reason))
+        case 3 where reason.contains("authentication failed"): return .other(.loginRefused(reason))
+        case 9 where reason.contains("authentication is not enabled"): return .other(.loginRefused(reason))
+        case 7: return .other(.permissionDenied(reason))
+        case 3, 5, 6, 9, 11, 12: return .other(.refused(reason))
         default: return .other(.noResponse(reason))
         }
     }

@@ -135,6 +135,12 @@ public struct EtcdUsage: Sendable, Equatable {
 public enum EtcdError: Error, Sendable, Equatable {
     /// There is no response. The request may have been carried out, or may still be.
     case noResponse(String)
+    /// TLS has failed, usually because one side does not accept the other's certificate. It counts as no response.
+    case tlsRefused(String)
+    /// etcd does not accept the user or the password, or needs a login. The request was not carried out.
+    case loginRefused(String)
+    /// The user's roles do not allow the request, which was not carried out.
+    case permissionDenied(String)
     /// etcd has no space left. The request was not carried out.
     case full(String)
     /// The request or its response is too large. The request was not carried out.
@@ -147,6 +153,9 @@ extension EtcdError: CustomStringConvertible {
     public var description: String {
         switch self {
         case .noResponse(let reason): "etcd does not respond: \(reason)"
+        case .tlsRefused(let reason): "TLS with etcd fails: \(reason)"
+        case .loginRefused(let reason): "etcd has refused the login: \(reason)"
+        case .permissionDenied(let reason): "etcd has denied a permission: \(reason)"
         case .full(let reason): "etcd has no space left: \(reason)"
         case .tooLarge(let reason): "a request to etcd is too large: \(reason)"
         case .refused(let reason): "etcd has refused a request: \(reason)"

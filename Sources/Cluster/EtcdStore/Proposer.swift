@@ -117,7 +117,7 @@ final class Proposer {
             guard let proposal = current, proposal.entry.id == id else { return }
             switch result {
             case .success(let response): handle(response, proposal)
-            case .failure(.noResponse):
+            case .failure(.noResponse), .failure(.tlsRefused):
                 if PlantedBug.unknownProposalTakenForStored.isOn {
                     return end(id, .stored(proposal.entry.applied.position))
                 }
@@ -180,7 +180,7 @@ final class Proposer {
     private static func outcome(of error: EtcdError) -> ProposalOutcome {
         switch error {
         case .full, .tooLarge: .refused("\(error)")
-        case .noResponse, .refused: .failed("\(error)")
+        case .noResponse, .tlsRefused, .loginRefused, .permissionDenied, .refused: .failed("\(error)")
         }
     }
 }

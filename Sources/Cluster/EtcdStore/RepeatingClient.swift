@@ -12,7 +12,7 @@ final class RepeatingClient {
     let partSize: Int
     /// No request is repeated, and no callback runs, after this is set.
     var isClosed = false
-    /// Gets the reason when etcd begins to refuse requests or to leave them without a response, and nil when it responds again.
+    /// Gets each new reason while etcd refuses requests or leaves them without a response, and nil when it responds again.
     var onAvailability: (_ problem: EtcdError?) -> Void = { _ in }
     private(set) var problem: EtcdError?
     private var random: any RandomNumberGenerator
@@ -63,7 +63,7 @@ final class RepeatingClient {
     }
 
     private func report(_ error: EtcdError?) {
-        let hasChanged = (error == nil) != (problem == nil)
+        let hasChanged = error != problem
         problem = error
         if hasChanged { onAvailability(error) }
     }

@@ -147,8 +147,12 @@ public struct HTTPClientError: Error, Sendable, Equatable, CustomStringConvertib
     public let description: String
     /// Whether the server's certificate failed verification, which another attempt will not change.
     public let isUntrusted: Bool
+    /// Whether either side has refused the TLS handshake, or a file for it cannot be used. That includes `isUntrusted`.
+    public let isTLSRefusal: Bool
 
-    init(_ description: String, isUntrusted: Bool = false) {
-        (self.description, self.isUntrusted) = (description, isUntrusted)
+    init(_ description: String, isUntrusted: Bool = false, isTLSRefusal: Bool = false) {
+        self.description = description
+        self.isUntrusted = isUntrusted
+        self.isTLSRefusal = isTLSRefusal
     }
 }

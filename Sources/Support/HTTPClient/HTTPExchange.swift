@@ -185,7 +185,8 @@ public final class HTTPExchange {
             if message.hasPrefix("Unsupported proxy") {
                 return .failure(HTTPClientError("the proxy's URL in the environment is not valid"))
             }
-            return .failure(HTTPClientError(message, isUntrusted: result.is_untrusted))
+            return .failure(
+                HTTPClientError(message, isUntrusted: result.is_untrusted, isTLSRefusal: result.is_tls_refusal))
         }
         var response = HTTPClientResponse(status: Int(result.status), headers: headers, body: received)
         response.redirect = result.redirect.map { String(cString: $0) }

@@ -203,6 +203,14 @@ void martlet_curl_timeout(martlet_curl *curl) {
     library.curl_multi_socket_action(curl->multi, CURL_SOCKET_TIMEOUT, 0, &running);
 }
 
+static bool is_tls_refusal(CURLcode code, const char *error) {
+    if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CERTPROBLEM || code == CURLE_SSL_CACERT_BADFILE) {
+        return true;
+    }
+    /* The server's alert has no code of its own. With TLS 1.3 it arrives after the handshake, as the error of a read. */
+    return strstr(error, " alert ") != NULL;
+}
+
 bool martlet_curl_next(martlet_curl *curl, martlet_curl_result *result) {
     int left;
     CURLMsg *message;
@@ -216,6 +224,7 @@ bool martlet_curl_next(martlet_curl *curl, martlet_curl_result *result) {
         if (message->data.result != CURLE_OK) {
             result->error = request->error[0] ? request->error : library.curl_easy_strerror(message->data.result);
             result->is_untrusted = message->data.result == CURLE_PEER_FAILED_VERIFICATION;
+            result->is_tls_refusal = is_tls_refusal(message->data.result, result->error);
         }
         return true;
     }

@@ -1,5 +1,8 @@
 """The certificate or the users of etcd change while a broker runs."""
 
+import json
+import urllib.request
+
 import pytest
 
 from testkit import brokers
@@ -39,3 +42,57 @@ def test_a_renewed_authority_is_trusted(tmp_path):
         etcd.trusted.write_bytes(old.chain_pem + new.chain_pem)
         etcd.restart(new)
         wait_until(lambda: run(broker, "topic", "create", "later", "--if-not-exists").returncode == 0)
+
+
+def await_findings(broker, *expected):
+    """Waits until these are all that the doctor finds about etcd."""
+
+    def are_found():
+        report = run(broker, "doctor").stdout
+        return report.count("[etcd.") == len(expected) and all(f"[{name}]" in report for name in expected)
+
+    wait_until(are_found, interval=0.3, what=lambda: run(broker, "doctor").stdout + broker.log_text())
+
+
+def test_the_doctor_names_a_refused_certificate(tmp_path):
+    known = Identity(tmp_path, "CN=known")
+    with EtcdWithTLS(tmp_path, known) as etcd, brokers.Martlet(tmp_path / "broker", etcd.broker_settings) as broker:
+        etcd.restart(Identity(tmp_path, "CN=unknown"))
+        await_findings(broker, "etcd.tls")
+        etcd.__exit__()
+        await_findings(broker, "etcd.unavailable")
+        etcd.restart(known, "--client-cert-auth", "--trusted-ca-file", known.chain_file)
+        await_findings(broker, "etcd.tls")
+        assert broker.log_text().count("TLS with etcd fails: changes") == 1
+
+
+def post(etcd, path, token=None, **body):
+    headers = {"Authorization": token} if token else {}
+    request = urllib.request.Request(f"{etcd.url}/v3/auth/{path}", json.dumps(body).encode(), headers)
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
+        return json.load(response)
+
+
+def test_the_doctor_names_a_refused_password_and_a_denied_permission(tmp_path):
+    (tmp_path / "password").write_text("first\n")
+    with Etcd(tmp_path) as etcd:
+        wait_until(etcd.is_healthy)
+        post(etcd, "role/add", name="root")
+        for user in "root", "broker":
+            post(etcd, "user/add", name=user, password="first")
+            post(etcd, "user/grant", user=user, role="root")
+        post(etcd, "enable")
+        token = post(etcd, "authenticate", name="root", password="first")["token"]
+        settings = {
+            "martlet.metadata.store": etcd.store,
+            "martlet.metadata.store.user": "broker",
+            "martlet.metadata.store.password.file": tmp_path / "password",
+        }
+        with brokers.Martlet(tmp_path / "broker", settings) as broker:
+            post(etcd, "user/changepw", token, name="broker", password="second")
+            await_findings(broker, "etcd.login")
+            post(etcd, "user/revoke", token, name="broker", role="root")
+            post(etcd, "user/changepw", token, name="broker", password="first")
+            await_findings(broker, "etcd.permission")
+            post(etcd, "user/grant", token, user="broker", role="root")
+            await_findings(broker)

@@ -56,6 +56,10 @@ public enum EtcdProblem: String, Sendable, CaseIterable {
     case full = "etcd:full"
     /// The broker does not follow the metadata any more.
     case notFollowed = "etcd:not_followed"
+    /// etcd does not accept the user or the password. This and the next two cases are reported beside `unavailable`.
+    case loginRefused = "etcd:login_refused"
+    case permissionDenied = "etcd:permission_denied"
+    case tlsRefused = "etcd:tls_refused"
 }
 
 /// Describes the brokers, their features and their log directories.

@@ -11,7 +11,7 @@ extension Diagnosis {
     package mutating func examine(_ cluster: ClusterFacts) {
         let bootstrap = cluster.bootstrap.map(\.description).joined(separator: ",")
         if let failure = cluster.failure {
-            observe("cluster", "\(bootstrap): no response")
+            observe("cluster", "\(bootstrap): \(Self.outcome(of: failure))")
             find(
                 .error, "cluster.unreachable", "\(failure)", why: "No client can connect through \(bootstrap).",
                 fix: failure.code == .refused
@@ -89,13 +89,22 @@ extension Diagnosis {
         }
     }
 
+    private static func outcome(of failure: ClientError) -> String {
+        failure.code == .refused ? "refused" : "no response"
+    }
+
     private mutating func examineAddress(of node: ClusterFacts.Node, in cluster: ClusterFacts) {
         let name = "broker \(node.id)"
         let fix =
             "start \(name) with --advertise NAME:PORT (advertised.listeners), an address at which all clients can reach it"
-        let isReached = node.failure == nil
-        observe("broker", "\(node.id) at \(node.endpoint)\(isReached ? "" : ": no response")")
-        if let failure = node.failure {
+        let outcome = node.failure.map { ": \(Self.outcome(of: $0))" } ?? ""
+        observe("broker", "\(node.id) at \(node.endpoint)\(outcome)")
+        if let failure = node.failure, failure.code == .refused {
+            find(
+                .error, "broker.refused", "TLS or the login fails with \(name) at \(node.endpoint)",
+                why: "Clients cannot use its partitions: \(failure).",
+                fix: "compare its certificate and its security settings with those of the other brokers")
+        } else if let failure = node.failure {
             find(
                 .error, "broker.unreachable", "\(name) advertises \(node.endpoint), where no broker responds",
                 why: "Clients cannot use its partitions: \(failure).", fix: "if it runs, the address is wrong: \(fix)")

@@ -11,7 +11,7 @@ extension Diagnosis {
     mutating func examineEtcd(_ nodes: [ClusterFacts.Node]) {
         let isFull = nodes.contains { $0.etcdProblems.contains(.full) }
         for problem in EtcdProblem.allCases where !(problem == .nearlyFull && isFull) {
-            let ids = nodes.filter { $0.etcdProblems.contains(problem) }.map { "\($0.id)" }
+            let ids = nodes.filter { $0.etcdCauses.contains(problem) }.map { "\($0.id)" }
             if !ids.isEmpty { report(problem, of: "\(ids.count == 1 ? "broker" : "brokers") \(named(ids))") }
         }
     }
@@ -25,6 +25,27 @@ extension Diagnosis {
                 fix: """
                     sudo systemctl start etcd on its machines, more than half of which must run; check it from a broker's \
                     machine: etcdctl --endpoints HOST:2379 endpoint health
+                    """)
+        case .loginRefused:
+            find(
+                .error, "etcd.login", "etcd refuses the login of \(brokers)", why: standstill,
+                fix: """
+                    correct martlet.metadata.store.user or the password in martlet.metadata.store.password.file, and \
+                    restart the broker; or give the user that password: etcdctl user passwd USER
+                    """)
+        case .permissionDenied:
+            find(
+                .error, "etcd.permission", "etcd denies a permission to the user of \(brokers)", why: standstill,
+                fix: """
+                    give the user a role with the cluster's keys: \
+                    etcdctl role grant-permission ROLE --prefix readwrite /martlet/NAME/
+                    """)
+        case .tlsRefused:
+            find(
+                .error, "etcd.tls", "TLS fails between etcd and \(brokers)", why: standstill,
+                fix: """
+                    the broker's log has the reason; martlet.metadata.store.ca.file needs the authority of etcd's \
+                    certificate, and etcd has to accept martlet.metadata.store.certificate.file
                     """)
         case .nearlyFull:
             find(
@@ -42,5 +63,14 @@ extension Diagnosis {
                 fix: "stop no broker; if its log says that etcd has another metadata log: martlet cluster recover"
             )
         }
+    }
+}
+
+extension ClusterFacts.Node {
+    /// The problems with etcd, without `unavailable` if a refusal explains it.
+    fileprivate var etcdCauses: [EtcdProblem] {
+        let refusals: [EtcdProblem] = [.loginRefused, .permissionDenied, .tlsRefused]
+        guard etcdProblems.contains(where: refusals.contains) else { return etcdProblems }
+        return etcdProblems.filter { $0 != .unavailable }
     }
 }

@@ -120,7 +120,7 @@ final class ClusterMember {
         briefly(membership.leave) { [self] in
             if context.status.troubles.contains(.metadataUnavailable) {
                 Logger(label: "cluster").warning(
-                    "etcd does not respond: this broker stops without telling the others, which notice it by themselves"
+                    "etcd cannot be used: this broker stops without telling the others, which notice it by themselves"
                 )
             }
             briefly(store.copies.finish, completion)

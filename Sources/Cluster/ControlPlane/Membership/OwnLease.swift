@@ -78,7 +78,7 @@ final class OwnLease {
         etcd.renewLease(lease) { [self] result in
             guard state == .held else { return }
             switch result {
-            case .success(0), .failure(.refused):
+            case .success(0), .failure(.refused), .failure(.loginRefused), .failure(.permissionDenied):
                 id = nil
                 begin()
             case .success: again(after: OwnLease.interval) { $0.renew() }

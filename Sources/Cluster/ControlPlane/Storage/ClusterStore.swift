@@ -63,6 +63,10 @@ final class ClusterNotices {
     private let status: BrokerStatus
     private let log = Logger(label: "controller")
     private let cluster: LogValue
+    /// Why etcd refuses this broker; nil if it does not.
+    private var refusal: BrokerStatus.Trouble?
+    /// Each cause is logged once in an outage, since etcd's members may take turns with different ones.
+    private var loggedCauses: Set<String> = []
 
     init(_ status: BrokerStatus, address: LogValue) {
         self.status = status
@@ -72,12 +76,17 @@ final class ClusterNotices {
     func handle(_ notice: EtcdLogNotice) {
         switch notice {
         case .unavailable(let error):
+            setRefusal(error.refusal)
             status.set(.metadataUnavailable, isPresent: true)
+            guard !loggedCauses.contains(error.cause) else { return }
+            loggedCauses.insert(error.cause)
             let consequence =
                 status.phase == .running ? "changes of the metadata wait for it" : "the start waits for it"
-            log.warning("etcd does not respond: \(consequence)", metadata: ["cluster": cluster, "error": "\(error)"])
+            log.warning("\(error.cause): \(consequence)", metadata: ["cluster": cluster, "error": "\(error)"])
         case .availableAgain:
             status.set(.metadataUnavailable, isPresent: false)
+            setRefusal(nil)
+            loggedCauses = []
             log.info("etcd responds again", metadata: ["cluster": cluster])
         case .nearlyFull(let usage):
             status.set(.metadataNearlyFull, isPresent: true)
@@ -101,5 +110,29 @@ final class ClusterNotices {
             status.set(.metadataStopped, isPresent: false)
             log.info("this broker follows the metadata in etcd again")
         }
+    }
+
+    private func setRefusal(_ new: BrokerStatus.Trouble?) {
+        guard new != refusal else { return }
+        if let new { status.set(new, isPresent: true) }
+        if let refusal { status.set(refusal, isPresent: false) }
+        refusal = new
+    }
+}
+
+extension EtcdError {
+    fileprivate var refusal: BrokerStatus.Trouble? {
+        switch self {
+        case .loginRefused: .metadataLoginRefused
+        case .permissionDenied: .metadataPermissionDenied
+        case .tlsRefused: .metadataTLSRefused
+        case .noResponse, .full, .tooLarge, .refused: nil
+        }
+    }
+
+    /// A text without the details, which differ from request to request.
+    fileprivate var cause: String {
+        if case .noResponse = self { return "etcd does not respond" }
+        return refusal?.description ?? "etcd refuses requests"
     }
 }

@@ -156,7 +156,9 @@ final class MirrorSupervisor {
         connection(to: address).send(command, deadline: manager.loop.now + timeout) { result in
             switch result {
             case .success(let response): completion(response)
-            case .failure: completion(unreachable)
+            case .failure(let error):
+                let message = "a request to broker \(broker) has failed: \(error)"
+                completion(ManageMirrorsResponse(ControllerError(.networkException, message)))
             }
         }
     }

@@ -38,7 +38,7 @@ final class BrokerLinks: RoundParticipants {
         connection.send(request, deadline: sockets.now + .milliseconds(timeoutMs)) { result in
             switch result {
             case .success(let response): completion(StepResponse(response))
-            case .failure: completion(StepResponse(problem: "it does not respond"))
+            case .failure(let error): completion(StepResponse(problem: "a request to it has failed: \(error)"))
             }
         }
     }

@@ -31,6 +31,8 @@ package final class BrokerStatus: Sendable {
     /// A problem that does not stop the broker from serving clients.
     package enum Trouble: Int, Sendable, CaseIterable {
         case metadataUnavailable, metadataNearlyFull, metadataFull, metadataStopped
+        /// Causes of `metadataUnavailable`, which is present with each of them.
+        case metadataLoginRefused, metadataPermissionDenied, metadataTLSRefused
 
         /// The name in metrics, and for `martlet doctor`.
         package var name: String {
@@ -39,16 +41,22 @@ package final class BrokerStatus: Sendable {
             case .metadataNearlyFull: "nearly_full"
             case .metadataFull: "full"
             case .metadataStopped: "not_followed"
+            case .metadataLoginRefused: "login_refused"
+            case .metadataPermissionDenied: "permission_denied"
+            case .metadataTLSRefused: "tls_refused"
             }
         }
 
         /// The text for the health endpoint. It has no character that JSON would escape.
         package var description: String {
             switch self {
-            case .metadataUnavailable: "etcd does not respond: changes of the metadata wait for it"
+            case .metadataUnavailable: "etcd cannot be used: changes of the metadata wait for it"
             case .metadataNearlyFull: "etcd is nearly full: most changes of the metadata are refused"
             case .metadataFull: "etcd has no space left: the metadata cannot change, and there is no failover"
             case .metadataStopped: "the broker does not follow the metadata in etcd any more: its log says why"
+            case .metadataLoginRefused: "etcd refuses the broker's login"
+            case .metadataPermissionDenied: "etcd denies the broker's user a permission"
+            case .metadataTLSRefused: "TLS with etcd fails"
             }
         }
     }

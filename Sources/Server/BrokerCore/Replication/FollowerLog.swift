@@ -41,7 +41,7 @@ struct FollowerLog {
     /// Logs that the leader has refused a whole request.
     mutating func refused(_ reason: String, at now: MonotonicTime) {
         log.warning(
-            "a leader does not respond to fetches, trying again", at: now.nanoseconds / 1_000_000,
+            "fetches from a leader fail, trying again", at: now.nanoseconds / 1_000_000,
             metadata: ["leader": "\(leader)", "reason": "\(reason)"])
     }
 

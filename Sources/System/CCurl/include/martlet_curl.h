@@ -77,6 +77,8 @@ typedef struct martlet_curl_result {
     const char *error;
     /* Whether the error is that the server's certificate is not trusted, or is for another name. */
     bool is_untrusted;
+    /* Whether either side has refused the TLS handshake, or a file for it cannot be used. */
+    bool is_tls_refusal;
     /* NULL, or the absolute URL that a redirect names. Valid until the request is closed. */
     const char *redirect;
 } martlet_curl_result;

@@ -209,7 +209,7 @@ import Testing
             settings.tls.authorities = server.certificate
             let gateway = EtcdGateway(client, settings: settings)
             stranger.run(keys) { result in
-                guard case .failure(.noResponse(let reason)) = result else {
+                guard case .failure(.tlsRefused(let reason)) = result else {
                     Issue.record("a certificate of nobody is trusted: \(result)")
                     return done()
                 }

@@ -36,7 +36,7 @@ groups:
         expr: 'martlet_etcd_problem{problem="unavailable"} > 0'
         for: 1m
         labels: {severity: page}
-        annotations: {summary: 'etcd does not respond to this broker: if a broker dies now, no other takes over'}
+        annotations: {summary: 'etcd does not respond to this broker, or refuses it: if a broker dies now, no other takes over'}
       - alert: EtcdNearlyFull
         expr: 'max(martlet_etcd_problem{problem="nearly_full"}) > 0'
         for: 1m
