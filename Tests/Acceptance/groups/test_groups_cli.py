@@ -13,8 +13,10 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from testkit import http_api, transactions
 from testkit.cli import martlet
 from testkit.paths import BINARY
+from testkit.raw import Raw
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -537,3 +539,20 @@ def test_help_and_completion_know_the_commands(broker):
     assert "reset-offsets" in martlet("group", "--help", timeout=None).stdout
     assert "reset-offsets" in martlet("completion", "bash", timeout=None).stdout
     assert "reset\\-offsets" in martlet("manual", timeout=None).stdout
+
+
+def test_a_marker_is_not_called_a_waiting_record(make_broker):
+    broker = make_broker(settings=transactions.SETTINGS).start()
+    ok(broker, "topic", "create", "orders", "--partitions", "2")
+    http_api.open_transaction(broker, "shop", "orders", [{"value": "one", "partition": 0}]).commit_transaction(60)
+    wait_until(lambda: Raw(broker).end_offset("orders") == (0, 2))
+    consumer = Consumer({"bootstrap.servers": broker.address, "group.id": "billing"})
+    consumer.commit(offsets=[TopicPartition("orders", 0, 1), TopicPartition("orders", 1, 0)], asynchronous=False)
+    consumer.close()
+    assert "There are no unread records." in ok(broker, "group", "explain", "billing")
+
+    ok(broker, "produce", "orders", "--partition", "1", input="two\n")
+    for command in ("explain", "describe"):
+        text = ok(broker, "group", command, "billing")
+        assert "1 record waits" in text
+        assert "lag of orders-0 consists only of transaction markers" in text

@@ -3,17 +3,24 @@ import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletRuntime
 
+/// What follows an offset in each of several partitions.
+public struct RecordTimes {
+    /// The time of the first record, in milliseconds since 1970. A record without a time is left out.
+    public var timestamps: [TopicPartition: Int64] = [:]
+    /// The partitions that were read to their end without a record.
+    public var withoutRecords: Set<TopicPartition> = []
+}
+
 extension GroupAdmin {
     /// Finds out when the first record from an offset on was written, by a fetch of its batch.
     ///
     /// - Parameters:
     ///   - offsets: where to look, for each partition below where it ends.
     ///   - timeout: what is not found by then is left out; nil is the configuration's `callTimeout`.
-    ///   - completion: is given milliseconds since 1970. Partitions that have no record there, or none with a time, are
-    ///     left out.
+    ///   - completion: is given what was found.
     public func recordTimes(
         at offsets: [TopicPartition: Int64], timeout: Interval? = nil,
-        completion: @escaping ([TopicPartition: Int64]) -> Void
+        completion: @escaping (RecordTimes) -> Void
     ) {
         let search = RecordTimeReader(client, offsets, completion)
         search.start(timeout: timeout ?? client.configuration.callTimeout)
@@ -26,14 +33,14 @@ private final class RecordTimeReader: ConsumerDelegate {
     private let consumer: Consumer
     private var open: Set<TopicPartition>
     private let offsets: [TopicPartition: Int64]
-    private var times: [TopicPartition: Int64] = [:]
-    private var completion: (([TopicPartition: Int64]) -> Void)?
+    private var times = RecordTimes()
+    private var completion: ((RecordTimes) -> Void)?
     private var timer: ClientTimer?
     /// The consumer does not keep its delegate.
     private var itself: RecordTimeReader?
 
     init(
-        _ client: Client, _ offsets: [TopicPartition: Int64], _ completion: @escaping ([TopicPartition: Int64]) -> Void
+        _ client: Client, _ offsets: [TopicPartition: Int64], _ completion: @escaping (RecordTimes) -> Void
     ) {
         self.client = client
         self.offsets = offsets
@@ -59,12 +66,14 @@ private final class RecordTimeReader: ConsumerDelegate {
     }
 
     func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {
-        if record.timestamp >= 0 { times[partition] = record.timestamp }
+        if record.timestamp >= 0 { times.timestamps[partition] = record.timestamp }
         close(partition)
     }
 
     func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition) {
-        if position >= end { close(partition) }
+        guard position >= end, open.contains(partition) else { return }
+        times.withoutRecords.insert(partition)
+        close(partition)
     }
 
     func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError) {

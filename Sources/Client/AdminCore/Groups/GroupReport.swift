@@ -18,6 +18,8 @@ package struct GroupReport: Equatable {
         /// The timestamp of the oldest unread record, in milliseconds since 1970; nil if there is none, or if it is
         /// unknown.
         let oldestUnread: Int64?
+        /// Whether the lag is known to consist only of transaction markers and deleted records.
+        package let isLagWithoutRecords: Bool
         package let member: GroupDescription.Member?
         /// In a share group, whose start offset takes the place of the committed one.
         package var share: ShareProgress?
@@ -59,7 +61,8 @@ package struct GroupReport: Equatable {
     init(
         _ description: GroupDescription, committed: [TopicPartition: GroupOffset],
         starts: [TopicPartition: Int64], ends: [TopicPartition: Result<Int64, ClientError>],
-        oldestUnread: [TopicPartition: Int64], shares: [TopicPartition: ShareProgress] = [:], now: Int64
+        oldestUnread: [TopicPartition: Int64], withoutRecords: Set<TopicPartition> = [],
+        shares: [TopicPartition: ShareProgress] = [:], now: Int64
     ) {
         self.description = description
         unknownEnds = ends.compactMapValues { if case .failure(let error) = $0 { error } else { nil } }
@@ -72,6 +75,7 @@ package struct GroupReport: Equatable {
             Row(
                 partition: partition, committed: committed[partition], start: starts[partition],
                 end: try? ends[partition]?.get(), oldestUnread: oldestUnread[partition],
+                isLagWithoutRecords: withoutRecords.contains(partition),
                 member: description.kind == .share ? nil : readers[partition], share: shares[partition])
         }
         let own = Set(committed.keys).union(readers.keys)
@@ -80,7 +84,15 @@ package struct GroupReport: Equatable {
     }
 
     /// The number of unread records in all partitions whose lag is known.
-    package var lag: Int64 {
+    package var lag: Int64 { Self.lag(of: rows) }
+
+    /// The partitions in which records wait, or may wait.
+    package var waitingRows: [Row] { rows.filter { ($0.lag ?? 0) > 0 && !$0.isLagWithoutRecords } }
+
+    /// The lag of `waitingRows`.
+    package var waitingCount: Int64 { Self.lag(of: waitingRows) }
+
+    private static func lag(of rows: [Row]) -> Int64 {
         rows.reduce(0) { sum, row in
             let (sum, overflow) = sum.addingReportingOverflow(max(0, row.lag ?? 0))
             return overflow ? .max : sum
@@ -166,7 +178,8 @@ extension GroupAdmin {
                     completion(
                         GroupReport(
                             description, committed: committed, starts: starts.compactMapValues { try? $0.get() },
-                            ends: ends, oldestUnread: times, shares: shares, now: client.loop.wallClockMs))
+                            ends: ends, oldestUnread: times.timestamps, withoutRecords: times.withoutRecords,
+                            shares: shares, now: client.loop.wallClockMs))
                 }
             }
         }

@@ -56,7 +56,7 @@ extension GroupAdmin {
                     for (partition, progress) in unfinished {
                         let extent = topics.first { $0.name == partition.topic }?.partitions[partition.partition]
                         shares[partition]?.retentionWarning = limits[partition.topic]?.warning(
-                            ageMs: times[partition].map { max(now - $0, 0) },
+                            ageMs: times.timestamps[partition].map { max(now - $0, 0) },
                             unfinishedBytes: extent?.estimateBytes(from: progress.start))
                     }
                     completion(shares)

@@ -98,17 +98,26 @@ extension GroupReport {
         if !description.assignor.isEmpty { head.append("assignor \(description.assignor.printable)") }
         head.append("coordinator \(description.coordinator)")
         var text = head.joined(separator: "  ") + "\n"
-        let notes = uncommittedNotes.map { "  \($0)\n" }.joined()
+        let notes = lagNotes.map { "  \($0)\n" }.joined()
         if description.kind == .share { return text + shareText + notes }
         if !rows.isEmpty { text += table }
         for member in description.members where member.assignment.isEmpty {
             text += "  \(member.id.printable) (\(member.whereabouts)) has no partitions\n"
         }
-        if lag > 0, rows.count > 1 {
+        if waitingCount > 0, rows.count > 1 {
             let age = lagMilliseconds.map { ", the oldest for \(Waiting.text($0))" } ?? ""
-            text += "  \(counted(lag, "record")) \(lag == 1 ? "waits" : "wait")\(age)\n"
+            text += "  \(counted(waitingCount, "record")) \(waitingCount == 1 ? "waits" : "wait")\(age)\n"
         }
         return text + notes
+    }
+
+    /// Sentences about where the lag is not the number of unread records.
+    var lagNotes: [String] { [markersText].compactMap { $0 } + uncommittedNotes }
+
+    private var markersText: String? {
+        let partitions = rows.filter { ($0.lag ?? 0) > 0 && $0.isLagWithoutRecords }.map { "\($0.partition)" }
+        guard !partitions.isEmpty else { return nil }
+        return "the lag of \(named(partitions)) consists only of transaction markers or deleted records"
     }
 
     /// Sentences about the partitions that the lag does not include.

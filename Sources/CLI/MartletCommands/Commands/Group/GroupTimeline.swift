@@ -94,11 +94,11 @@ struct GroupTimeline {
     // MARK: Lag
 
     private func laggards(_ report: GroupReport) -> String {
-        lagging(report) + report.uncommittedNotes.map { "\($0.prefix(1).uppercased())\($0.dropFirst()).\n" }.joined()
+        lagging(report) + report.lagNotes.map { "\($0.prefix(1).uppercased())\($0.dropFirst()).\n" }.joined()
     }
 
     private func lagging(_ report: GroupReport) -> String {
-        let behind = report.rows.filter { ($0.lag ?? 0) > 0 }.sorted { ($0.lag ?? 0) > ($1.lag ?? 0) }
+        let behind = report.waitingRows.sorted { ($0.lag ?? 0) > ($1.lag ?? 0) }
         guard !behind.isEmpty else {
             guard report.unknownEnds.isEmpty else {
                 return "There are no unread records in the partitions whose ends are known.\n"
@@ -107,8 +107,8 @@ struct GroupTimeline {
                 ? "There are no unread records in partitions with a committed offset.\n"
                 : "There are no unread records.\n"
         }
-        let waits = report.lag == 1 ? "waits" : "wait"
-        var text = "\(counted(report.lag, "record")) \(waits) in \(counted(behind.count, "partition")):\n"
+        let waits = report.waitingCount == 1 ? "waits" : "wait"
+        var text = "\(counted(report.waitingCount, "record")) \(waits) in \(counted(behind.count, "partition")):\n"
         for row in behind.prefix(GroupTimeline.laggardsShown) {
             let age = row.lagMilliseconds(now: report.now).map { ", the oldest for \(Waiting.text($0))" } ?? ""
             let reader =
