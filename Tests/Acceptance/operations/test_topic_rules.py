@@ -42,6 +42,24 @@ def metadata_error(broker, topic):
     return response["topics"][0]["errorCode"]
 
 
+def test_no_number_of_our_own_is_listed_as_null(make_broker):
+    """esque 0.6.0 converts each setting whose name ends in `bytes`, and fails at null."""
+    broker = make_broker(settings=rules(max_partitions=4) | {"node.id": 1}).start()
+    numeric_types = (3, 4, 5, 6)
+
+    def own_numbers(names):
+        resource = {"resourceType": 4, "resourceName": "1", "configurationKeys": names}
+        rows = Raw(broker).call("DescribeConfigs", 4, resources=[resource])["results"][0]["configs"]
+        own = [row for row in rows if row["name"].startswith("martlet.")]
+        return {row["name"]: row["value"] for row in own if row["configType"] in numeric_types}
+
+    listed = own_numbers(None)
+    assert None not in listed.values()
+    assert listed["martlet.topic.policy.max.partitions"] == "4"
+    unset = rules(max_retention_bytes=None)
+    assert own_numbers(list(unset)) == unset
+
+
 def test_each_request_gets_the_rule_in_words(make_broker):
     own = rules(name_pattern="shop[.].+", max_partitions=4, max_retention_ms=7 * DAY, undeletable_pattern=".*ledger")
     broker = make_broker(settings=http_api.SETTINGS | own | {"auto.create.topics.enable": "true"}).start()

@@ -27,7 +27,8 @@ enum DescribeConfigsHandler {
                 guard rowsLeft > 0 else { throw tooMany(limit: limit) }
                 let wanted = (resource.configurationKeys ?? []).isEmpty ? nil : resource.configurationKeys.map(Set.init)
                 let isWanted = { (name: String) in wanted?.contains(name) ?? true }
-                let found = try settings(of: resource, context, live, isWanted).filter { isWanted($0.name) }
+                var found = try settings(of: resource, context, live, isWanted).filter { isWanted($0.name) }
+                if wanted == nil { found.removeAll(where: \.isOwnNumberWithoutValue) }
                 rowsLeft -= found.count
                 guard rowsLeft >= 0 else { throw tooMany(limit: limit) }
                 result.configs = found.map {
@@ -99,6 +100,17 @@ enum DescribeConfigsHandler {
             let expected = mayBeEmpty ? "\(node) or empty string," : "\(node)"
             throw ControllerError(.invalidRequest, "Unexpected broker id, expected \(expected) but received \(name)")
         }
+    }
+}
+
+extension SettingDescription {
+    /// Whether it is a numeric setting that Kafka lacks, and has no value. It is described only if a request names it.
+    ///
+    /// Tools know which of Kafka's numbers can be null, and fail at others. For example, esque 0.6.0 converts every value
+    /// whose name ends in `bytes`.
+    fileprivate var isOwnNumberWithoutValue: Bool {
+        guard value == nil, let type, name.hasPrefix("martlet.") else { return false }
+        return [.short, .int, .long, .double].contains(type)
     }
 }
 
