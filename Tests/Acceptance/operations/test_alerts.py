@@ -29,6 +29,7 @@ SIZE_LIMIT = {
     END: "1000x20",
 }
 QUEUE = {"consumergroup": "billing", "topic": "orders"}
+REFUSED = 'martlet_refused_write_age_seconds{topic="orders",error="INVALID_RECORD"}'
 DIRECTORY = 'logDirectory="/data"'
 SIZE, USABLE = (f"martlet_log_directory_{kind}_bytes{{{DIRECTORY}}}" for kind in ("size", "usable"))
 CORRUPT = f"martlet_log_corrupt_partitions{{{DIRECTORY}}}"
@@ -188,6 +189,13 @@ STORIES = {
     ),
     "the bucket is away": ("BackupOld", {"martlet_remote_restore_point_age_seconds": "0+60x30"}, 22, {}),
     "a few points are partial": ("BackupOld", {"martlet_remote_restore_point_age_seconds": "0+60x8 30x22"}, 22, None),
+    "a single batch is refused": (
+        "WritesRefused",
+        {REFUSED: "_x5 10+60x30"},
+        5,
+        {"topic": "orders", "error": "INVALID_RECORD"},
+    ),
+    "no further batch is refused": ("WritesRefused", {REFUSED: "_x5 10+60x30"}, 21, None),
     "etcd is full": ("EtcdFull", {'martlet_etcd_problem{problem="full"}': "0x5 1x5"}, 7, {}),
     "there was nothing new to commit": ("GroupNeverCommits", {UNCOMMITTED: "50x120", END: "50x120"}, 60, None),
 }

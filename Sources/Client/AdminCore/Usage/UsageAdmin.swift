@@ -1,5 +1,6 @@
 import MartletKafkaClientCore
 import MartletKafkaMessages
+import MartletRuntime
 
 /// Sizes, rates and connections, which only Martlet's brokers report. With other brokers the calls fail with `unsupportedVersion`.
 package struct UsageAdmin {
@@ -21,6 +22,26 @@ package struct UsageAdmin {
             completion(.success(PartialList(items: clients, problems: usages.problems)))
         }
         client.describeUsage(request, completion: described)
+    }
+
+    /// The recently refused writes of all brokers that keep them; without permission to describe the cluster, the
+    /// user's own.
+    package func refusedWrites(
+        completion: @escaping AdminCompletion<PartialList<DescribeUsageResponse.RefusedWrites>>
+    ) {
+        let described = orFail(completion) { (usages: PartialList<BrokerUsage>) in
+            let rows = usages.items.flatMap { $0.usage.refusedWrites ?? [] }
+            completion(.success(PartialList(items: rows, problems: usages.problems)))
+        }
+        client.describeUsage(DescribeUsageRequest(topics: [], includeRefusedWrites: true), completion: described)
+    }
+
+    /// The same for one broker; nil if it is too old to keep them.
+    package func refusedWrites(
+        of broker: Int32, completion: @escaping AdminCompletion<[DescribeUsageResponse.RefusedWrites]?>
+    ) {
+        let request = DescribeUsageRequest(topics: [], includeRefusedWrites: true)
+        client.attempt(request, to: .node(broker), timeout: .seconds(5)) { completion($0.map(\.refusedWrites)) }
     }
 
     /// The brokers with their rates and disks, and the sums of all topics.

@@ -24,16 +24,27 @@ package struct ClientAdmin {
     /// Gathers what the clients report and what the brokers see of them.
     package func describe(completion: @escaping AdminCompletion<ClientReport>) {
         let described = orFail(completion) { (telemetry: BrokerTelemetry) in
-            client.admin.usage.clients(withInternal: true) { result in
-                let report = result.map { all in
-                    ClientReport(
-                        connections: all.items.filter { $0.connection.clientId == clientID },
-                        telemetry: telemetry.items, problems: telemetry.problems + all.problems)
-                }
-                completion(report)
+            let listed = orFail(completion) { (connections: PartialList<ClientSummary>) in
+                makeReport(telemetry: telemetry, connections: connections, completion: completion)
             }
+            client.admin.usage.clients(withInternal: true, completion: listed)
         }
         askAllBrokers(completion: described)
+    }
+
+    private func makeReport(
+        telemetry: BrokerTelemetry, connections: PartialList<ClientSummary>,
+        completion: @escaping AdminCompletion<ClientReport>
+    ) {
+        client.admin.usage.refusedWrites { result in
+            let report = result.map { refused in
+                ClientReport(
+                    connections: connections.items.filter { $0.connection.clientId == clientID },
+                    telemetry: telemetry.items, refusedWrites: refused.items.filter { $0.clientId == clientID },
+                    problems: telemetry.problems + connections.problems + refused.problems)
+            }
+            completion(report)
+        }
     }
 
     /// Begins a watch, in place of any earlier one. It needs the permission to alter the cluster's settings.

@@ -4,12 +4,45 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletTextFormats
 
-/// Something that slows a client down, with the setting that is its likely cause.
+/// Something that slows a client down or makes it fail, with the setting that is its likely cause.
 package struct ClientHint {
     /// Names the kind of hint for programs.
     package let code: String
     package let what: String
     package let advice: String
+
+    /// What to do about an error, in whole sentences; nil if no setting or permission explains it.
+    static func advice(about error: ErrorCode, library: ClientLibrary) -> String? {
+        switch error {
+        case .invalidRecord:
+            """
+            Correct the records, and write them again. A topic with cleanup.policy=compact needs keys, and one with \
+            schema validation needs a registered schema.
+            """
+        case .invalidTimestamp:
+            """
+            Check the producer's clock, and that its timestamps are milliseconds. Otherwise raise the topic's \
+            message.timestamp.after.max.ms or message.timestamp.before.max.ms.
+            """
+        case .invalidProducerEpoch, .producerFenced:
+            "Give each producer its own transactional.id. If transactions take long, raise transaction.timeout.ms."
+        case .recordListTooLarge:
+            "Raise the topic's segment.bytes, or lower the client's \(library.batchSizeSetting)."
+        case .messageTooLarge:
+            "Raise the topic's max.message.bytes, or lower the client's \(library.batchSizeSetting)."
+        case .notEnoughReplicas, .notEnoughReplicasAfterAppend:
+            "Fewer replicas are in sync than the topic's min.insync.replicas. 'martlet doctor' says why."
+        case .topicAuthorizationFailed, .groupAuthorizationFailed, .transactionalIdAuthorizationFailed,
+            .clusterAuthorizationFailed:
+            "Its user lacks a permission. 'martlet acl explain' says which."
+        case .unknownMemberId, .illegalGeneration, .fencedMemberEpoch:
+            "It was removed from its group. If processing takes long, raise \(library.processingTimeSetting)."
+        case .offsetOutOfRange:
+            "Records may have been deleted before it read them. Check the topic's retention.ms."
+        default:
+            nil
+        }
+    }
 }
 
 extension ClientHint: JSONRepresentable {
@@ -21,7 +54,8 @@ extension ClientHint: JSONRepresentable {
 extension ClientReport {
     /// At most one hint of each kind. Those that need no report of the client come first.
     package var hints: [ClientHint] {
-        var hints = [smallBatchesHint, throttlingHint].compactMap(\.self) + lastErrors.compactMap(hint(about:))
+        var hints = refusedWrites.map(hint(aboutRefusal:))
+        hints += [smallBatchesHint, throttlingHint].compactMap(\.self) + lastErrors.compactMap(hint(about:))
         for instance in instances where instance.reported.isCurrent {
             // A quota lengthens requests and queues, and then no setting of the client is the cause.
             if throttlingHint == nil { hints += [instance.queueHint, instance.latencyHint].compactMap(\.self) }
@@ -33,7 +67,8 @@ extension ClientReport {
     }
 
     private var smallBatchesHint: ClientHint? {
-        let affected = connections.filter(\.hasSmallBatches).map(\.connection)
+        // Larger batches do not help a connection whose batches all fail.
+        let affected = connections.filter(\.hasSmallBatches).map(\.connection).filter { $0.errors < $0.batches }
         guard let sizes = BatchSizes(affected) else { return nil }
         let library = ClientLibrary(software: affected.first?.software)
         return ClientHint(
@@ -59,22 +94,13 @@ extension ClientReport {
                 """)
     }
 
+    private func hint(aboutRefusal summary: RefusedWriteSummary) -> ClientHint {
+        ClientHint(
+            code: "error-\(summary.key.error.rawValue)", what: "\(summary.text).", advice: summary.advice(for: library))
+    }
+
     private func hint(about error: ErrorCode) -> ClientHint? {
-        let advice: String
-        switch error {
-        case .messageTooLarge, .recordListTooLarge:
-            advice = "Raise the topic's max.message.bytes, or lower the client's \(library.batchSizeSetting)."
-        case .notEnoughReplicas, .notEnoughReplicasAfterAppend:
-            advice = "Fewer replicas are in sync than the topic's min.insync.replicas. 'martlet doctor' says why."
-        case .topicAuthorizationFailed, .groupAuthorizationFailed, .transactionalIdAuthorizationFailed:
-            advice = "Its user lacks a permission. 'martlet acl explain' says which."
-        case .unknownMemberId, .illegalGeneration, .fencedMemberEpoch:
-            advice = "It was removed from its group. If processing takes long, raise \(library.processingTimeSetting)."
-        case .offsetOutOfRange:
-            advice = "Records may have been deleted before it read them. Check the topic's retention.ms."
-        default:
-            return nil
-        }
+        guard let advice = ClientHint.advice(about: error, library: library) else { return nil }
         return ClientHint(code: "error-\(error.rawValue)", what: "It gets the error \(error).", advice: advice)
     }
 }

@@ -49,6 +49,8 @@ package struct ClientReport {
     private static let firstPushMs: Int64 = 7_500
 
     let connections: [ClientSummary]
+    /// They outlast the connections. The most recent one comes first.
+    let refusedWrites: [RefusedWriteSummary]
     /// Those that still push. If there are none, those that have pushed last.
     package let instances: [Instance]
     package let omittedInstances: Int
@@ -61,7 +63,11 @@ package struct ClientReport {
     private let nextRequestInMs: Int64?
 
     /// - Parameter telemetry: the responses of the brokers.
-    package init(connections: [ClientSummary], telemetry: [DescribeClientTelemetryResponse], problems: [ClientError]) {
+    package init(
+        connections: [ClientSummary], telemetry: [DescribeClientTelemetryResponse],
+        refusedWrites: [DescribeUsageResponse.RefusedWrites] = [], problems: [ClientError]
+    ) {
+        self.refusedWrites = RefusedWriteSummary.summarize(refusedWrites)
         self.connections = connections
         self.problems = problems
         isEnabled = telemetry.contains(where: \.isEnabled)

@@ -207,6 +207,18 @@ package final class ClusterExamination {
     private func queryEtcd(_ index: Int, _ client: Client) {
         client.admin.cluster.etcdProblems(of: facts.nodes[index].id) { result in
             if case .success(let problems) = result { self.facts.nodes[index].etcdProblems = problems }
+            self.queryRefusedWrites(index, client)
+        }
+    }
+
+    private func queryRefusedWrites(_ index: Int, _ client: Client) {
+        client.admin.usage.refusedWrites(of: facts.nodes[index].id) { result in
+            switch result {
+            case .success(let rows): self.facts.nodes[index].refusedWrites = rows
+            // Kafka's brokers lack the API.
+            case .failure(let error) where error.code == .unsupportedVersion: break
+            case .failure: self.facts.nodes[index].refusedWrites = nil
+            }
             self.queryNode(index + 1)
         }
     }

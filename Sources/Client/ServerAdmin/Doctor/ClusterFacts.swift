@@ -24,6 +24,8 @@ package struct ClusterFacts: Sendable {
         /// The broker's values of the settings that were requested, by name; empty if they are not known.
         var settings: [String: String] = [:]
         var etcdProblems: [EtcdProblem] = []
+        /// nil if a broker of Martlet was asked for them in vain.
+        var refusedWrites: [DescribeUsageResponse.RefusedWrites]? = []
         /// The number of partitions with a replica on this broker.
         var replicaCount = 0
 

@@ -49,6 +49,7 @@ extension Diagnosis {
         examineRetentionDefaults(of: cluster.nodes)
         examineAcls(of: cluster)
         examine(cluster.partitions)
+        examineRefusedWrites(on: cluster.nodes)
         for queue in cluster.blockedQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }
         for queue in cluster.stalledQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }
         for queue in cluster.queueRetentions.sorted(by: { $0.group < $1.group }) { examineRetention(of: queue) }

@@ -26,7 +26,6 @@ package final class MirroringService: ShardService {
     let audit: AuditLogger
     let peers: Peers<MirroringService>
     private(set) var partitions: [PartitionKey: MirroredPartition] = [:]
-    private let sessions: SessionEnvironment
     /// One for each running mirror that has partitions here, by the mirror's name.
     private var fetchers: [String: MirrorFetcher] = [:]
     private var isRegroupingScheduled = false
@@ -46,7 +45,6 @@ package final class MirroringService: ShardService {
         schemas = shard.service(SchemaRegistryService.self)
         audit = shard.environment.access.audit
         self.peers = peers
-        sessions = shard.environment
     }
 
     package var apis: [ServedApi] { [ServedApi(.manageMirrors, self, ManageMirrorsHandler.handle)] }
@@ -105,7 +103,6 @@ package final class MirroringService: ShardService {
         let needsSupervisor = supervisor != nil || !mirrors.settings.isEmpty
         if peers.index == 0, !hasEnded, needsSupervisor { startedSupervisor().update() }
         guard delta.mirrorsChanged else { return }
-        sessions.producerWarnings = delta.image.mirrors.producerWarnings
         for (key, partition) in partitions {
             partition.topic = mirrors.topics[key.topicID] ?? partition.topic
             partition.checkpoint = mirrors.notes(of: key.topicID, key.partition)

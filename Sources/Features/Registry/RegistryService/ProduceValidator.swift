@@ -1,7 +1,5 @@
 import MartletBrokerCore
 import MartletConfiguration
-import MartletLogging
-import MartletPartitions
 import MartletRuntime
 import MartletSchemaCore
 import MartletSchemaRegistry
@@ -27,7 +25,6 @@ final class ProduceValidator: RecordValidator {
     private var parsed: [ObjectIdentifier: SchemaSnapshot.Parsed] = [:]
     private var parsedBytes = 0
     private var waiting: [Awaited<Void>] = []
-    private var warnings = LogLimiter(interval: 10_000)
 
     init(loop: EventLoop, workers: RegistryWorkers, catchUp: @escaping CatchUp) {
         (self.loop, self.workers, self.catchUp) = (loop, workers, catchUp)
@@ -63,17 +60,7 @@ final class ProduceValidator: RecordValidator {
             Awaited(on: loop, within: BatchChecker.registryTimeout, else: {}, completion: { _ in completion() }))
     }
 
-    /// Counts a refusal that is sent, and logs it: librdkafka shows its users no reason.
-    func reportRefusal(_ details: ProduceErrorDetails, topic: TopicEntry, client: String) {
-        refusedBatches += 1
-        guard let suppressed = warnings.admit(at: loop.nowMs) else { return }
-        Logger(label: "registry").warning(
-            "schema validation refused a batch",
-            metadata: [
-                "topic": "\(topic.name)", "client": "\(client)", "reason": "\(details.message ?? "")",
-                "suppressed": .init(suppressed),
-            ])
-    }
+    func countRefusal() { refusedBatches += 1 }
 
     private func requestImage() {
         guard !isCatchingUp else { return }

@@ -61,7 +61,7 @@ final class SchemaSnapshot: ValidationSnapshot {
                 RecordIterator(records, count: batch.header.recordCount), by: rules.validation, while: mayGoOn)
         } catch {
             if error as? CodecError == .tooLarge, limit < rules.maximumDecompressedBytes { return nil }
-            return refuse(batch, "The records cannot be read: \(error)", [])
+            return refuse(batch, "The records cannot be read: \(error)", [], reason: "the records cannot be read")
         }
         let isStale = validator.dependsOnNewerImage && !isCurrent
         guard !isStale, validator.unparsed.isEmpty else {
@@ -70,18 +70,23 @@ final class SchemaSnapshot: ValidationSnapshot {
         guard !validator.wasStopped else { return nil }
         guard let first = validator.errors.first else { return .passed(nil) }
         return refuse(
-            batch, "Record \(first.batchIndex) of the batch fails validation. \(first.message)", validator.errors)
+            batch, "Record \(first.batchIndex) of the batch fails validation. \(first.message)", validator.errors,
+            reason: validator.firstReason)
     }
 
-    private func refuse(_ batch: RecordBatchView, _ message: String, _ errors: [BatchRejection.RecordError])
+    private func refuse(
+        _ batch: RecordBatchView, _ message: String, _ errors: [BatchRejection.RecordError], reason: String?
+    )
         -> BatchCheck.Outcome
     {
         guard batch.isChecksumValid else {
-            return .refused(.corruptMessage, ProduceErrorDetails(message: "The checksum of the batch is wrong."))
+            let details = ProduceErrorDetails(message: "The checksum of the batch is wrong.", reason: nil)
+            return .refused(.corruptMessage, details)
         }
         return .refused(
             .invalidRecord,
             ProduceErrorDetails(
-                message: message, recordErrors: errors.map { .init(batchIndex: $0.batchIndex, message: $0.message) }))
+                message: message, recordErrors: errors.map { .init(batchIndex: $0.batchIndex, message: $0.message) },
+                reason: reason))
     }
 }

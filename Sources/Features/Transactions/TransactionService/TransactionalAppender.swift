@@ -73,10 +73,10 @@ final class TransactionalAppender {
         switch host.topics.served(key.topicID, key.partition) {
         case .failure(let refused):
             let outcome = host.refuse(parcel, for: key, with: refused.error)
-            batch.options.report(outcome, from: host)
+            batch.options.report(outcome, topicID: key.topicID, from: host)
         case .success(let hosted) where verification.isOpen(hosted, for: batch.claim.producer):
             let outcome = hosted.appender.append(parcel, batch.options)
-            batch.options.report(outcome, from: host)
+            batch.options.report(outcome, topicID: key.topicID, from: host)
         case .success(let hosted):
             verifyAndAppend(parcel, of: batch, to: hosted)
         }
@@ -86,12 +86,12 @@ final class TransactionalAppender {
         // A mirrored partition refuses the batch itself. The guard would check it against another cluster's producers.
         if hosted.isReadOnly {
             let outcome = hosted.appender.append(parcel, batch.options)
-            batch.options.report(outcome, from: host)
+            batch.options.report(outcome, topicID: hosted.topicID, from: host)
             return
         }
         verification.admit(batch.claim, to: hosted, bytes: parcel.count) { [self] admission in
             let outcome = appendHeld(parcel, of: batch, to: hosted, admission: admission)
-            batch.options.report(outcome, from: host)
+            batch.options.report(outcome, topicID: hosted.topicID, from: host)
         }
     }
 
@@ -199,14 +199,15 @@ extension ProducedPartition {
         case .admitted: break
         case .refused(.transactionAbortable) where version < 11:
             error = .invalidTxnState
-            details = .init(message: "Partition was not added to the transaction")
+            details = .init(message: "Partition was not added to the transaction", reason: nil)
         case .refused(let reason): error = reason
         case .undecided(.notLeaderOrFollower): error = .notLeaderOrFollower
         case .undecided(.concurrentTransactions) where version >= 12: error = .concurrentTransactions
         case .undecided(let reason):
             // Producers expect no coordinator's error here. After this one they retry.
             error = .notEnoughReplicas
-            details = .init(message: "The transaction's coordinator has not confirmed the partition: \(reason)")
+            details = .init(
+                message: "The transaction's coordinator has not confirmed the partition: \(reason)", reason: nil)
         }
     }
 }

@@ -62,7 +62,8 @@ package struct BatchCheck: Sendable {
                 }
             }
             guard let verdict else {
-                let details = ProduceErrorDetails(message: "Validating the request takes too long.")
+                let details = ProduceErrorDetails(
+                    message: "Validating the request takes too long.", reason: "schema validation takes too long")
                 return .refused(.messageTooLarge, details)
             }
             guard case .passed = verdict else { return verdict }

@@ -1,5 +1,4 @@
 import MartletConfiguration
-import MartletPartitions
 import MartletRecords
 import MartletRuntime
 
@@ -20,8 +19,8 @@ package protocol RecordValidator: AnyObject {
     /// `BatchChecker.registryTimeout`.
     func whenLoaded(_ completion: @escaping () -> Void)
 
-    /// Counts and logs a refusal that is sent to a client.
-    func reportRefusal(_ details: ProduceErrorDetails, topic: TopicEntry, client: String)
+    /// Counts a refusal that is sent to a client.
+    func countRefusal()
 }
 
 /// An immutable snapshot of a validator's schemas. Any thread may validate batches against it.

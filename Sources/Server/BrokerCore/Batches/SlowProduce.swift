@@ -127,7 +127,7 @@ final class SlowProduce {
         }
         switch state {
         case .checking:
-            reportRefusals(among: batches, context: context)
+            countRefusals(among: batches)
             let requestBytes = context.session.usage.requestBytes
             appendPart(of: pending, from: 0, quotaBytes: requestBytes, after: progress, context: context)
         case .appending(let nextSlot):
@@ -191,7 +191,7 @@ final class SlowProduce {
     ) -> CheckProgress {
         checker.validator?.load(needs)
         guard let validator = checker.validator, registryWaitLeft > .zero else {
-            giveUp(on: unchecked, reason: "The schema registry cannot be read now.")
+            giveUp(on: unchecked, message: "The schema registry cannot be read now.")
             return .timedOut
         }
         countTimeOfTurn(session)
@@ -208,8 +208,8 @@ final class SlowProduce {
         toCheck unchecked: ArraySlice<UncheckedBatch>, schemas: (any ValidationSnapshot)?, context: RequestContext
     ) -> CheckProgress {
         guard loop.now < workerDeadline, !checker.hasEnded else {
-            let reason = "The batch has waited too long behind other costly ones, or for its client's request quota."
-            giveUp(on: unchecked, reason: reason)
+            let message = "The batch has waited too long behind other costly ones, or for its client's request quota."
+            giveUp(on: unchecked, message: message)
             return .timedOut
         }
         let session = context.session
@@ -237,8 +237,8 @@ final class SlowProduce {
     }
 
     /// Refuses batches with an error after which every client knows that nothing was stored, and sends them again.
-    private func giveUp(on unchecked: ArraySlice<UncheckedBatch>, reason: String) {
-        let details = ProduceErrorDetails(message: reason)
+    private func giveUp(on unchecked: ArraySlice<UncheckedBatch>, message: String) {
+        let details = ProduceErrorDetails(message: message, reason: nil)
         for batch in unchecked { record(.refused(.notEnoughReplicas, details), of: batch.check) }
     }
 
@@ -258,7 +258,9 @@ final class SlowProduce {
             return
         case .passed(let prepared?) where prepared.rebuiltBytes > 0:
             if rebuiltBytes + prepared.rebuiltBytes > SlowProduce.maximumRebuiltBytes {
-                let details = ProduceErrorDetails(message: "The request is too large in the topics' codecs.")
+                let details = ProduceErrorDetails(
+                    message: "The request is too large in the topics' codecs.",
+                    reason: "the request is too large after recompression for compression.type")
                 outcome = .refused(.messageTooLarge, details)
             } else {
                 rebuiltBytes += prepared.rebuiltBytes
@@ -270,11 +272,11 @@ final class SlowProduce {
         checks[check.slot] = (check.topicID, outcome)
     }
 
-    /// Lets the validator count and log the refused batches of its topics.
-    private func reportRefusals(among batches: [PendingProduce.Batch], context: RequestContext) {
+    /// Lets the validator count the refused batches of its topics.
+    private func countRefusals(among batches: [PendingProduce.Batch]) {
         for batch in batches where batch.traits.contains(.validated) {
-            guard case .refused(_, let details)? = outcome(ofSlot: batch.slot, in: batch.topic) else { continue }
-            checker.validator?.reportRefusal(details, topic: batch.topic, client: context.request.clientID)
+            guard case .refused? = outcome(ofSlot: batch.slot, in: batch.topic) else { continue }
+            checker.validator?.countRefusal()
         }
     }
 

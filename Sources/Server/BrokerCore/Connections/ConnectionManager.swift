@@ -215,14 +215,27 @@ package final class ConnectionManager {
     // MARK: Produces
 
     /// Called when a batch of one of this shard's connections was appended or refused after its request was served.
-    func appended(_ token: AcknowledgementToken, outcome: ProducedPartition, expectsResponse: Bool) {
-        guard let session = sessions[token.session] else { return }
-        if expectsResponse {
+    ///
+    /// - Parameter topic: the topic's name, which is evaluated only if no request waits for the outcome.
+    func appended(
+        _ token: AcknowledgementToken, outcome: ProducedPartition, topic: @autoclosure () -> String?,
+        expectsResponse: Bool
+    ) {
+        let session = sessions[token.session]
+        if let session, expectsResponse {
             session.changeProduce(token) { $0 = outcome }
-        } else if outcome.error != .none {
-            // With acks=0 there is no response that could tell the client of the error, so the connection is closed.
-            session.close("produce with acks=0 failed: \(outcome.error)")
+            return
         }
+        guard outcome.error != .none else { return }
+        if let write = RefusedWrite(outcome: outcome, topic: topic(), expectsResponse: expectsResponse) {
+            if let session {
+                session.report(write)
+            } else {
+                environment.refusedWrites.record(write, ofClosedSession: token.session)
+            }
+        }
+        // With acks=0 there is no response that could tell the client of the error, so the connection is closed.
+        session?.close("produce with acks=0 failed: \(outcome.error)")
     }
 
     /// Called when a batch of one of this shard's connections is committed, or has failed after it was appended.

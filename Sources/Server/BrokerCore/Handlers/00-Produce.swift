@@ -88,7 +88,6 @@ enum ProduceHandler {
             return .transactionalIdAuthorizationFailed
         }
         guard (-1...1).contains(pending.acks) else { return .invalidRequiredAcks }
-        if !session.environment.producerWarnings.isEmpty { logFirstWarning(for: pending, context: context) }
         return nil
     }
 
@@ -97,15 +96,6 @@ enum ProduceHandler {
         guard let id else { return false }
         guard context.session.identity.isRestricted else { return true }
         return context.may(.write, on: .transactionalID(String(decoding: id, as: UTF8.self)))
-    }
-
-    @inline(never)
-    private static func logFirstWarning(for pending: PendingProduce, context: RequestContext) {
-        for batch in pending.batches {
-            guard let warning = context.session.environment.producerWarnings[batch.topic.id] else { continue }
-            context.warn(of: .topic(batch.topic.name, warning))
-            return
-        }
     }
 
     // MARK: Appending

@@ -7,10 +7,10 @@ import MartletMetadata
 import MartletPartitions
 import MartletRuntime
 
-/// DescribeUsage, version 0: Martlet's own API for sizes, rates and connections.
+/// DescribeUsage, version 0: Martlet's own API for sizes, rates, connections and refused writes.
 ///
 /// It refuses nothing, but leaves out the topics that the client may not describe. Without the permission to describe
-/// the cluster it also leaves out the history, the disks and the connections of other users.
+/// the cluster it also leaves out the history, the disks, and the connections and refused writes of other users.
 enum DescribeUsageHandler {
     private typealias Response = DescribeUsageResponse
 
@@ -30,7 +30,10 @@ enum DescribeUsageHandler {
             monitor.peers.callAll {
                 $0.report(on: topics.map(\.topicId), request: request, owner: owner)
             } completion: { reports in
-                let response = merge(reports, into: topics, context: context)
+                var response = merge(reports, into: topics, context: context)
+                if request.includeRefusedWrites {
+                    response.refusedWrites = refusedWrites(in: reports, context: context)
+                }
                 if request.includeBroker {
                     addDisks(to: response, reports: reports, context: context, completion: respond)
                 } else {
@@ -77,6 +80,13 @@ enum DescribeUsageHandler {
             return client
         }
         return response
+    }
+
+    private static func refusedWrites(
+        in reports: [UsageService.Report], context: RequestContext
+    ) -> [Response.RefusedWrites] {
+        let isVisible = context.access.visibility(of: .topic)
+        return reports.flatMap(\.refusedWrites).filter { $0.topic.map(isVisible) ?? true }
     }
 
     private static func addDisks(

@@ -7,7 +7,8 @@ import MartletPartitions
 import MartletReplication
 import MartletRuntime
 
-/// Measures the rates of a shard's topics and connections, and reports them with the sizes of its logs.
+/// Measures the rates of a shard's topics and connections, and reports them with the sizes of its logs and its
+/// refused writes.
 package final class UsageService: ShardService {
     /// One shard's part of a response to DescribeUsage.
     struct Report: Sendable {
@@ -15,6 +16,7 @@ package final class UsageService: ShardService {
         var topics: [DescribeUsageResponse.TopicUsage] = []
         var clients: [DescribeUsageResponse.ConnectedClient] = []
         var history: [DescribeUsageResponse.RateSample] = []
+        var refusedWrites: [DescribeUsageResponse.RefusedWrites] = []
         /// By log directory.
         var directoryBytes: [Int64] = []
     }
@@ -32,6 +34,16 @@ package final class UsageService: ShardService {
     }
 
     package var apis: [ServedApi] { [ServedApi(.describeUsage, self, DescribeUsageHandler.handle)] }
+
+    package func stop() { refusedWrites.logDueEntries() }
+
+    package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
+        peers.callAll(
+            { service in service.refusedWrites.metrics(topics: service.shard.topics) },
+            completion: { reports in completion(.success(MetricsSection(reports.write))) })
+    }
+
+    private var refusedWrites: RefusedWriteMonitor { shard.environment.refusedWrites }
 
     private var sessions: [ClientSession] {
         guard let connections = shard.connections else { return [] }
@@ -53,12 +65,13 @@ package final class UsageService: ShardService {
 
     /// Reports what this shard has measured, as far as the request wants it.
     ///
-    /// - Parameter owner: whose connections are reported; nil for everybody's.
+    /// - Parameter owner: whose connections and refused writes are reported; nil for everybody's.
     func report(on topics: [UUID], request: DescribeUsageRequest, owner: Principal?) -> Report {
         var report = Report(topics: topics.map { usage(of: $0, withPartitions: request.includePartitions) })
         if request.includeClients {
             report.clients = sessions.filter { owner == nil || $0.identity.principal == owner }.map(describe)
         }
+        if request.includeRefusedWrites { report.refusedWrites = refusedWrites.describeEntries(of: owner) }
         guard request.includeBroker else { return report }
         report.history = traffic.history(nowMs: shard.loop.wallClockMs)
         report.directoryBytes = shard.view.context.directories.map { _ in 0 }

@@ -36,7 +36,11 @@ final class RequestDispatcher: RequestServer {
         guard api.versions.contains(head.version) else {
             guard let refuse = api.refuse else {
                 session.warn(of: .version(api.key, head.version, served: api.versions), clientID: head.clientID)
-                session.close("\(api.key) version \(head.version) is not served")
+                let reason = "\(api.key) version \(head.version) is not served"
+                if api.key == .produce {
+                    session.report(RefusedWrite(topic: nil, error: .unsupportedVersion, reason: reason))
+                }
+                session.close(reason)
                 return
             }
             refuse(head, session, dispatch)
@@ -56,6 +60,7 @@ final class RequestDispatcher: RequestServer {
     private func close(_ session: ClientSession, after error: any Error, in key: ApiKey, head: RequestHead) {
         let reason = "\(key) version \(head.version): \(error)"
         session.warn(of: .unreadable(reason), clientID: head.clientID)
+        if key == .produce { session.report(RefusedWrite(topic: nil, error: .invalidRequest, reason: reason)) }
         session.close(reason)
     }
 }

@@ -12,6 +12,7 @@ struct ClientActivity {
         private var last: ObjectIdentifier?
         private var all: [ObjectIdentifier: (metrics: TopicMetrics, age: Double)] = [:]
 
+        var isEmpty: Bool { all.isEmpty }
         var names: Set<String> { Set(all.values.map(\.metrics.topic)) }
 
         @inline(__always)

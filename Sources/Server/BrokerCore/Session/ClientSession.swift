@@ -246,7 +246,10 @@ package final class ClientSession: ConnectionHandler {
     /// could tell the client.
     private func endWithoutResponse(_ pending: PendingProduce) {
         let completed = pending.complete()
-        if completed == .wholeRequest, let error = pending.firstError { close("produce with acks=0 failed: \(error)") }
+        if completed == .wholeRequest, let error = pending.firstError {
+            pending.reportRefusals(on: self)
+            close("produce with acks=0 failed: \(error)")
+        }
         pending.end()
     }
 
@@ -315,7 +318,14 @@ package final class ClientSession: ConnectionHandler {
         if case .invalidFrameLength(let length) = connection.closeReason {
             // Only `SaslAuthenticator` gives a connection a limit of its own.
             let isLoggingIn = connection.maximumFrameSize != connection.options.maximumFrameSize
-            warn(of: UnsupportedFeature(frameLength: length, isLoggingIn: isLoggingIn))
+            let feature = UnsupportedFeature(frameLength: length, isLoggingIn: isLoggingIn)
+            warn(of: feature)
+            // The frame is not read, so its API is unknown. An earlier request shows that the peer is a Kafka client
+            // and no port scanner, and only a producer has reason to send so much.
+            if case .longRequest = feature, usage.activity.requests > 0 {
+                let reason = "a request of \(length) bytes is larger than socket.request.max.bytes"
+                report(RefusedWrite(topic: nil, error: .messageTooLarge, reason: reason))
+            }
         }
         order.inputEnded()
         resumeOrClose()
@@ -356,7 +366,9 @@ package final class ClientSession: ConnectionHandler {
         if let timer = produces.timer { environment.loop.cancel(timer) }
         busy.cancel?()
         busy = BusyRequest()
+        for pending in produces.all { pending.reportRefusals(on: self) }
         produces.removeAll()
+        if !usage.activity.writes.isEmpty { environment.refusedWrites.producerClosed(self) }
         for observer in environment.closeObservers { observer(self) }
     }
 }

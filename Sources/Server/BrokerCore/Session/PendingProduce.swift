@@ -267,9 +267,31 @@ final class PendingProduce {
     /// The error of the first partition that failed.
     var firstError: ErrorCode? { slots.first { $0.outcome.error != .none }?.outcome.error }
 
+    /// Counts the error codes of the response, and reports the refusals among them.
     @inline(__always)
     func countErrors(on session: ClientSession) {
-        for slot in slots.indices { session.count(slots[slot].outcome.error, in: .produce) }
+        var hasErrors = false
+        for slot in slots.indices {
+            let error = slots[slot].outcome.error
+            session.count(error, in: .produce)
+            if error != .none { hasErrors = true }
+        }
+        if hasErrors { reportRefusals(on: session) }
+    }
+
+    /// Reports the batches that are known to be refused. It is called once, when the request ends.
+    @inline(never)
+    func reportRefusals(on session: ClientSession) {
+        var end = 0
+        for topic in topics {
+            let start = end
+            end += topic.partitionCount
+            let name = topic.name
+            for slot in slots[start..<end] {
+                let write = RefusedWrite(outcome: slot.outcome, topic: name, expectsResponse: acks != 0)
+                if let write { session.report(write) }
+            }
+        }
     }
 
     // MARK: The response

@@ -17,6 +17,7 @@ struct ProduceQueue {
     private static let maximumSpares = 8
 
     var isEmpty: Bool { count == 0 }
+    var all: [PendingProduce] { (0..<count).map { self[$0] } }
     /// When the oldest request times out.
     var deadline: MonotonicTime? { isEmpty ? nil : self[0].deadline }
 

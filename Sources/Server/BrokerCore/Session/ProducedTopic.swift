@@ -52,6 +52,12 @@ struct ProducedTopic {
     /// The name of a topic that does not exist; empty otherwise.
     private var unknownName: [UInt8] { unknown?.name ?? [] }
 
+    /// The topic's name; nil for an unknown ID.
+    var name: String? {
+        if let entry { return entry.name }
+        return unknownName.isEmpty ? nil : String(decoding: unknownName, as: UTF8.self)
+    }
+
     /// Returns the topic that the same name or ID stands for now. It is not authorized yet.
     func lookedUpAgain(for request: Request, table: TopicTable, recent: inout RecentTopics) -> ProducedTopic {
         let name = entry?.nameBytes ?? unknownName

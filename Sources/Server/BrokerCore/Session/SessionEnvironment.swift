@@ -11,9 +11,8 @@ package final class SessionEnvironment {
     package let access: AccessManager
     package let lostBrokers: LostBrokers
     let memory: MemoryReleaser
+    let refusedWrites: RefusedWriteMonitor
     package let log = Logger(label: "broker")
-    /// What is logged when a client produces to a topic, by the topic's ID. A service sets it.
-    package var producerWarnings: [UUID: TopicWarning] = [:]
     /// Logs that a client used an unsupported feature.
     var warn: (UnsupportedClientLogger.Client) -> Void = { _ in }
     /// Finds the address by which clients of a listener reach a broker.
@@ -29,5 +28,6 @@ package final class SessionEnvironment {
         self.requests = requests
         self.quotas = quotas
         lostBrokers = LostBrokers(loop)
+        refusedWrites = RefusedWriteMonitor(loop: loop)
     }
 }

@@ -3,17 +3,6 @@ import MartletLogging
 import MartletRuntime
 import MartletTLS
 
-/// A service's reason why a topic takes no records now, for the broker's log.
-package struct TopicWarning: Sendable, Equatable {
-    let message: String
-    let advice: String
-
-    package init(message: String, advice: String) {
-        self.message = message
-        self.advice = advice
-    }
-}
-
 /// A feature that a client tried to use and that this broker does not support.
 enum UnsupportedFeature: Sendable, Equatable {
     case sasl
@@ -27,8 +16,6 @@ enum UnsupportedFeature: Sendable, Equatable {
     case longRequest(Int32)
     /// A request that exceeds the lower limit of a connection that has not logged in.
     case longLogin(Int32)
-    /// Records for a topic that takes none now.
-    case topic(String, TopicWarning)
     /// An advertised address that the client will probably not reach.
     case address(AdvertisingMistake, HostPort, listener: String)
     /// Bytes that are not a request of Kafka's protocol, or a malformed request; with the reason.
@@ -62,7 +49,6 @@ enum UnsupportedFeature: Sendable, Equatable {
         case .version: "a client uses a version of an API that is not served yet"
         case .handshake(let failure): "TLS with a client fails: \(failure)"
         case .api: "a client uses an API that is not served"
-        case .topic(_, let warning): warning.message
         case .address(let mistake, _, _): mistake.message
         case .longRequest: "a client sends a request that is too long"
         case .longLogin: "a client sends a request that is too long before it has logged in"
@@ -82,7 +68,6 @@ enum UnsupportedFeature: Sendable, Equatable {
         case .handshake(.certificate): "check the client's certificate against the listener's trust store"
         case .handshake(.other): "check that the client trusts the broker's certificate, and has TLS 1.2 or 1.3"
         case .api: "see docs/FEATURES.md for what is served"
-        case .topic(_, let warning): warning.advice
         case .address:
             "clients go on at the address in advertised.listeners: "
                 + "give each network a listener with an address that works there"
@@ -102,7 +87,6 @@ enum UnsupportedFeature: Sendable, Equatable {
                 "served": "\(served.lowerBound) to \(served.upperBound)",
             ]
         case .api(let number): ["api": "\(ApiKey(rawValue: number)?.name ?? "\(number)")"]
-        case .topic(let topic, _): ["topic": "\(topic)"]
         case .longRequest(let length), .longLogin(let length): ["bytes": LogValue(length)]
         case .address(_, let address, let listener): ["listener": "\(listener)", "advertised": "\(address)"]
         case .unreadable(let reason): ["reason": "\(reason)"]

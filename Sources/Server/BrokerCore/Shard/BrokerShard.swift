@@ -185,8 +185,11 @@ extension BrokerShard: PartitionEvents {
 
     package func leave(_ partitions: [PartitionKey]) { controllerChannel.leaveInSyncReplicas(partitions) }
 
-    package func appended(_ token: AcknowledgementToken, outcome: ProducedPartition, expectsResponse: Bool) {
-        connections.appended(token, outcome: outcome, expectsResponse: expectsResponse)
+    package func appended(
+        _ token: AcknowledgementToken, outcome: ProducedPartition, topicID: UUID, expectsResponse: Bool
+    ) {
+        connections.appended(
+            token, outcome: outcome, topic: partitions.topics[topicID]?.name, expectsResponse: expectsResponse)
     }
 
     package func acknowledged(_ acknowledgement: Acknowledgement) {

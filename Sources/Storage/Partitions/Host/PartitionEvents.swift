@@ -20,7 +20,7 @@ public protocol PartitionEvents: AnyObject {
     /// `acknowledged` follows.
     ///
     /// - Parameter expectsResponse: whether the request has a response that can carry the outcome.
-    func appended(_ token: AcknowledgementToken, outcome: ProducedPartition, expectsResponse: Bool)
+    func appended(_ token: AcknowledgementToken, outcome: ProducedPartition, topicID: UUID, expectsResponse: Bool)
     /// Partitions that this broker leads are to have other in-sync replicas. `ReplicaRoles.proposalsEnded` must follow.
     func propose(_ changes: [InSyncProposal])
     /// The disk of these partitions cannot be used: other brokers are to take over. Called repeatedly until they have.

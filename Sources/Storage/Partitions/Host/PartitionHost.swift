@@ -121,10 +121,11 @@ public final class PartitionHost {
         let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
         peers.send(shard) { host in
             switch host.topics.served(topicID, partition) {
-            case .success(let hosted): options.report(hosted.appender.append(parcel, options), from: host)
+            case .success(let hosted):
+                options.report(hosted.appender.append(parcel, options), topicID: topicID, from: host)
             case .failure(let refused):
                 let key = PartitionKey(topicID: topicID, partition: partition)
-                options.report(host.refuse(parcel, for: key, with: refused.error), from: host)
+                options.report(host.refuse(parcel, for: key, with: refused.error), topicID: topicID, from: host)
             }
         }
         return ProducedPartition(index: partition, isWaiting: options.acks != 0)
@@ -159,10 +160,10 @@ public final class PartitionHost {
 
 extension ProduceOptions {
     /// Reports to the request's shard the outcome of a batch that was not appended while the request was served.
-    public func report(_ outcome: ProducedPartition, from host: PartitionHost) {
+    public func report(_ outcome: ProducedPartition, topicID: UUID, from host: PartitionHost) {
         guard acks != 0 || outcome.error != .none else { return }
         let notify = { @Sendable (home: PartitionHost) -> Void in
-            home.events?.appended(token, outcome: outcome, expectsResponse: acks != 0)
+            home.events?.appended(token, outcome: outcome, topicID: topicID, expectsResponse: acks != 0)
         }
         if token.shard == host.peers.index { notify(host) } else { host.peers.send(token.shard, notify) }
     }

@@ -4,7 +4,6 @@ import MartletDiskScheduler
 import MartletFiles
 public import MartletKafkaProtocol
 import MartletLogStorage
-import MartletLogging
 public import MartletRecords
 public import MartletReplication
 import MartletRuntime
@@ -201,18 +200,10 @@ public struct PartitionAppender {
         {
             produced.logStartOffset = hosted.log.logStartOffset
         }
-        if rejection.isMessageForClient || !rejection.recordErrors.isEmpty {
-            produced.details = ProduceErrorDetails(
-                message: rejection.clientMessage,
-                recordErrors: rejection.recordErrors.map { .init(batchIndex: $0.batchIndex, message: $0.message) })
-        }
-        resources.log.debug(
-            "rejected a batch",
-            metadata: [
-                "topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition),
-                "error": .init(rejection.errorCode),
-                "reason": "\(rejection.message)",
-            ])
+        produced.details = ProduceErrorDetails(
+            message: rejection.clientMessage,
+            recordErrors: rejection.recordErrors.map { .init(batchIndex: $0.batchIndex, message: $0.message) },
+            reason: rejection.recordErrors.first?.message ?? rejection.message)
         return produced
     }
 

@@ -27,11 +27,16 @@ public struct ProducedPartition: Sendable {
 
 /// Details of a rejected batch. A class, so that the many responses without it stay small.
 public final class ProduceErrorDetails: Sendable {
+    /// For the producer. It may quote the records.
     public let message: String?
     public let recordErrors: [ProduceResponsePartition.RecordError]
+    /// For operators, so it quotes no key, value or header. A refusal that has it is reported even if its error is
+    /// retriable.
+    public let reason: String?
 
-    public init(message: String?, recordErrors: [ProduceResponsePartition.RecordError] = []) {
+    public init(message: String?, recordErrors: [ProduceResponsePartition.RecordError] = [], reason: String?) {
         self.message = message
         self.recordErrors = recordErrors
+        self.reason = reason
     }
 }

@@ -55,7 +55,8 @@ public final class TopicEntry {
         guard let mirror = mirrors.topics[id]?.mirror else { return }
         let refusal = ProduceErrorDetails(
             message:
-                "The topic is mirrored by \(mirror), and takes records after 'martlet mirror promote \(mirror)'."
+                "The topic is mirrored by \(mirror), and takes records after 'martlet mirror promote \(mirror)'.",
+            reason: "a producer waits for a topic that is still mirrored, until 'martlet mirror promote \(mirror)'"
         )
         for index in partitions.indices {
             partitions[index].mirrorFence = mirrors.firstOwnOffset(of: id, Int32(index)).map {

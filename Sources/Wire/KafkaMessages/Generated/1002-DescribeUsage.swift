@@ -15,6 +15,7 @@ public struct DescribeUsageRequest: KafkaRequest {
     public var includePartitions: Bool = false
     public var includeClients: Bool = false
     public var includeBroker: Bool = false
+    public var includeRefusedWrites: Bool = false
 
     public init() {}
 
@@ -23,11 +24,13 @@ public struct DescribeUsageRequest: KafkaRequest {
         includePartitions: Bool = false,
         includeClients: Bool = false,
         includeBroker: Bool = false,
+        includeRefusedWrites: Bool = false,
     ) {
         self.topics = topics
         self.includePartitions = includePartitions
         self.includeClients = includeClients
         self.includeBroker = includeBroker
+        self.includeRefusedWrites = includeRefusedWrites
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -36,7 +39,13 @@ public struct DescribeUsageRequest: KafkaRequest {
         includePartitions = try cursor.bool()
         includeClients = try cursor.bool()
         includeBroker = try cursor.bool()
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 0: includeRefusedWrites = try field.bool()
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -45,7 +54,13 @@ public struct DescribeUsageRequest: KafkaRequest {
         writer.write(includePartitions)
         writer.write(includeClients)
         writer.write(includeBroker)
-        writer.writeUnsignedVarint(0)
+        let hasIncludeRefusedWrites = includeRefusedWrites
+        writer.writeTagCount(hasIncludeRefusedWrites)
+        if hasIncludeRefusedWrites {
+            let start = writer.beginTaggedField(0)
+            writer.write(includeRefusedWrites)
+            writer.insertSize(at: start)
+        }
     }
 }
 
@@ -59,6 +74,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
     public var clients: [ConnectedClient] = []
     public var history: [RateSample] = []
     public var disks: [DiskUsage] = []
+    public var refusedWrites: [RefusedWrites]? = nil
 
     public init() {}
 
@@ -68,12 +84,14 @@ public struct DescribeUsageResponse: ThrottledResponse {
         clients: [ConnectedClient] = [],
         history: [RateSample] = [],
         disks: [DiskUsage] = [],
+        refusedWrites: [RefusedWrites]? = nil,
     ) {
         self.throttleTimeMs = throttleTimeMs
         self.topics = topics
         self.clients = clients
         self.history = history
         self.disks = disks
+        self.refusedWrites = refusedWrites
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -83,7 +101,13 @@ public struct DescribeUsageResponse: ThrottledResponse {
         clients = try cursor.array(compact: true, version: version)
         history = try cursor.array(compact: true, version: version)
         disks = try cursor.array(compact: true, version: version)
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 0: refusedWrites = try field.nullableArray(compact: true, version: version)
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -93,7 +117,13 @@ public struct DescribeUsageResponse: ThrottledResponse {
         try writer.writeArray(clients, compact: true, version: version)
         try writer.writeArray(history, compact: true, version: version)
         try writer.writeArray(disks, compact: true, version: version)
-        writer.writeUnsignedVarint(0)
+        let hasRefusedWrites = refusedWrites != nil
+        writer.writeTagCount(hasRefusedWrites)
+        if hasRefusedWrites {
+            let start = writer.beginTaggedField(0)
+            try writer.writeArray(refusedWrites, compact: true, version: version)
+            writer.insertSize(at: start)
+        }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
@@ -541,5 +571,64 @@ public struct DescribeUsageResponse: ThrottledResponse {
         }
 
         public static func minimumSize(version: Int16) -> Int { 27 }
+    }
+
+    public struct RefusedWrites: KafkaStructure {
+        public var clientId: String = ""
+        public var principal: String = ""
+        public var host: String = ""
+        public var topic: String? = nil
+        public var lastError: Int16 = 0
+        public var reason: String = ""
+        public var count: Int64 = 0
+        public var ageMs: Int64 = 0
+
+        public init() {}
+
+        public init(
+            clientId: String = "",
+            principal: String = "",
+            host: String = "",
+            topic: String? = nil,
+            lastError: Int16 = 0,
+            reason: String = "",
+            count: Int64 = 0,
+            ageMs: Int64 = 0,
+        ) {
+            self.clientId = clientId
+            self.principal = principal
+            self.host = host
+            self.topic = topic
+            self.lastError = lastError
+            self.reason = reason
+            self.count = count
+            self.ageMs = ageMs
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            clientId = try cursor.string(compact: true)
+            principal = try cursor.string(compact: true)
+            host = try cursor.string(compact: true)
+            topic = try cursor.nullableString(compact: true)
+            lastError = try cursor.int16()
+            reason = try cursor.string(compact: true)
+            count = try cursor.int64()
+            ageMs = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(clientId, compact: true)
+            try writer.write(principal, compact: true)
+            try writer.write(host, compact: true)
+            try writer.write(topic, compact: true)
+            writer.write(lastError)
+            try writer.write(reason, compact: true)
+            writer.write(count)
+            writer.write(ageMs)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 24 }
     }
 }

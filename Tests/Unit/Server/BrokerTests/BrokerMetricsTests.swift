@@ -308,6 +308,8 @@ import Testing
             "martlet.remote.interval.ms": "500",
         ])
         try broker.client.createTopic("t", partitions: 2, settings: ["retention.bytes": "1000000000"])
+        try broker.client.createTopic("refusing", partitions: 1, settings: ["max.message.bytes": "1"])
+        _ = try broker.client.produce([1], to: "refusing")
         _ = try broker.client.produce([1], to: "t")
         _ = try broker.client.fetch("t", from: 0)
         try broker.client.findCoordinator(of: "g")

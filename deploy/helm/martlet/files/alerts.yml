@@ -62,6 +62,11 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations: {summary: 'no space, or a failed disk'}
+      - alert: WritesRefused
+        expr: 'martlet_refused_write_age_seconds < 900'
+        for: 0s
+        labels: {severity: ticket}
+        annotations: {summary: 'writes were refused in the last 15 minutes, and a producer may have dropped their records: martlet doctor names the client and the reason'}
       - alert: DiskFillsInHours
         expr: 'predict_linear(martlet_log_directory_usable_bytes[1h], 4 * 3600) < 0 and martlet_log_directory_usable_bytes / martlet_log_directory_size_bytes < 0.5'
         for: 10m

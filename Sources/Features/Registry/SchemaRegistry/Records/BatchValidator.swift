@@ -23,6 +23,8 @@ public struct BatchValidator {
 
     /// The first `BatchRejection.maximumRecordErrors` bad records. Those behind them are not looked at.
     public private(set) var errors: [BatchRejection.RecordError] = []
+    /// Why the first bad record is refused, for operators. Unlike `errors`, it quotes nothing of the payload.
+    public private(set) var firstReason: String?
     /// Whether a newer image might have fewer errors.
     public private(set) var dependsOnNewerImage = false
     /// The schemas that have to be parsed first, by their GUIDs. Unless this is empty, records were left unchecked.
@@ -65,6 +67,7 @@ public struct BatchValidator {
                     try check(try FramedPayload(value, part, headers: record.headers), part, rules.value, &known.value)
                 }
             } catch {
+                keepIfFirst(reason: error.description, part: part)
                 errors.append(
                     .init(batchIndex: index, message: "The \(part) is refused: \(error.description.prefix(500))"))
             }
@@ -91,8 +94,15 @@ public struct BatchValidator {
         do {
             if try !schema.validate(payload, messageIndexes: indexes, within: stepsPerPayload) { wasStopped = true }
         } catch {
-            throw PayloadError("it does not fit the schema with the \(framed.identifier): \(error)")
+            // The schema's error may quote the payload, so only the producer gets it.
+            let reason = "it does not fit the schema with the \(framed.identifier)"
+            keepIfFirst(reason: reason, part: part)
+            throw PayloadError("\(reason): \(error)")
         }
+    }
+
+    private mutating func keepIfFirst(reason: String, part: RecordPart) {
+        if firstReason == nil { firstReason = "schema validation refused a \(part): \(reason)" }
     }
 
     /// nil if the schema has to be parsed first.

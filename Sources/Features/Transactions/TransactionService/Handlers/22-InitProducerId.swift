@@ -18,6 +18,7 @@ enum InitProducerIdHandler {
             return
         }
         if let denial = context.denial(of: .write, on: .transactionalID(id)) {
+            context.session.report(RefusedWrite(topic: nil, error: denial.code))
             context.respond(response(.refused(denial.code)))
             return
         }
@@ -37,6 +38,7 @@ enum InitProducerIdHandler {
     /// Gives a new id to a producer without transactions, which needs no coordinator.
     private static func handleIdempotent(_ context: RequestContext) {
         guard context.access.mayWriteAnyTopic || context.may(.idempotentWrite, on: .cluster) else {
+            context.session.report(RefusedWrite(topic: nil, error: .clusterAuthorizationFailed))
             context.respond(response(.refused(.clusterAuthorizationFailed)))
             return
         }

@@ -39,11 +39,15 @@ enum AddPartitionsToTxnHandler {
             Response(resultsByTopicV3AndBelow: results(for: body.v3AndBelowTopics, error: error))
         }
         if let denial = context.denial(of: .write, on: .transactionalID(command.id.text)) {
+            context.session.report(RefusedWrite(topic: nil, error: denial.code))
             context.respond(response { _ in denial.code })
             return
         }
         let denied = Set(partitions.topics.map(\.name).filter { !context.may(.write, on: .topic($0.text)) })
         guard denied.isEmpty else {
+            for topic in denied {
+                context.session.report(RefusedWrite(topic: topic.text, error: .topicAuthorizationFailed))
+            }
             // Either all partitions are added, or none.
             let refusal = response { requested in
                 if denied.contains(Name(requested.topic)) { return .topicAuthorizationFailed }

@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletKafkaConnections
+import MartletKafkaMessages
 import MartletKafkaProtocol
 import Testing
 
@@ -46,6 +47,34 @@ struct ClusterDiagnosisTests {
         var diagnosis = Diagnosis()
         diagnosis.examine(facts)
         return diagnosis.findings.map { "\($0.severity) \($0.code)" }
+    }
+
+    @Test func refusedWritesAreAddedUpAndANoisyClientHidesNoOther() {
+        var facts = Self.healthy()
+        let quiet = DescribeUsageResponse.RefusedWrites(
+            clientId: "sink", principal: "User:ann", host: "10.0.0.7", topic: "orders", lastError: 87, reason: "no key",
+            count: 2, ageMs: 5_000)
+        let noisy = (0..<50).map { number in
+            DescribeUsageResponse.RefusedWrites(clientId: "noisy", principal: "User:ann", topic: "t\(number)")
+        }
+        facts.nodes[0].refusedWrites = noisy + [quiet]
+        facts.nodes[1].refusedWrites = [quiet]
+        var diagnosis = Diagnosis()
+        diagnosis.examine(facts)
+        let expected = """
+            4 writes to orders by client 'sink' (User:ann at 10.0.0.7) were refused with INVALID_RECORD, most recently \
+            5.0 s ago: no key
+            """
+        #expect(diagnosis.findings.first?.what == expected)
+        #expect(diagnosis.findings.count == 21)
+    }
+
+    @Test func aBrokerThatKeepsNoRefusedWritesIsNamed() {
+        var facts = Self.healthy()
+        facts.nodes[1].refusedWrites = nil
+        var diagnosis = Diagnosis()
+        diagnosis.examine(facts)
+        #expect(diagnosis.findings.map(\.what) == ["refused writes were not checked on broker 2"])
     }
 
     @Test func nothingIsWrongWithAHealthyOne() { #expect(ClusterDiagnosisTests.codes { _ in } == []) }

@@ -58,6 +58,12 @@ import Testing
         #expect(report(figures: [figure: value]).hints.map(\.code) == [code])
     }
 
+    @Test(arguments: [(Int16(87), "cleanup.policy"), (32, "message.timestamp"), (18, "segment.bytes")])
+    func refusedBatchesAreExplainedAndNotCalledSmall(_ error: Int16, _ setting: String) {
+        let connection = Connection(batches: 100, batchRecords: 100, batchBytes: 9_000, errors: 100, lastError: error)
+        #expect(report(connection).hints.map { $0.advice.contains(setting) } == [true])
+    }
+
     @Test func goodFiguresHaveNoHint() {
         #expect(report(figures: [.queueTime: 5, .produceLatency: 3, .pollIdleTime: 90, .rebalances: 1]).hints.isEmpty)
     }
