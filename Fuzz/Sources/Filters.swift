@@ -23,14 +23,15 @@ enum Filters {
         let evaluator = FilterEvaluator(expression, limitsWork: true)
         body.withUnsafeBytes { body in
             let headers = requireSuccess("reading the headers") { try RecordView(body: body).headers }
-            for value in [FilterInput.Part.bytes(content), .decoded(content), .null] {
+            for value in [FilterInput.Part.bytes(content), .decoded(content), .undecodable(content), .null] {
                 let record = FilterInput(
                     partition: 0, offset: .max, timestamp: -1, key: .bytes(content), value: value, headers: headers)
-                let isMatch = evaluator.evaluate(record) == .match
-                require(
-                    isMatch == (evaluator.evaluateWithoutPrefilter(record) == .match), "the prefilter drops a match")
+                if case .error(let error) = evaluator.evaluate(record) { _ = error.description }
             }
         }
         _ = evaluator.missingFields
+        if case .matches(_, let pattern) = expression.root, !pattern.mayOccur(in: content) {
+            require(!pattern.occurs(in: content), "the literals of a pattern rule out a match")
+        }
     }
 }

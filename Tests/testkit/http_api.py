@@ -164,10 +164,11 @@ class Api:
 
 
 class Stream:
-    """Server-sent events. `id` is that of the last one that was read, and `deleted` the sum of the gaps."""
+    """Server-sent events. `id` is that of the last one that was read, and `deleted` the sum of the `gaps`."""
 
     def __init__(self, response):
         self.response, self.id, self.deleted, self.records = response, None, 0, []
+        self.gaps = []
         self.read_event()
 
     def read_event(self):
@@ -182,6 +183,7 @@ class Stream:
             raise Problem(data)
         if fields["event"] == "gap":
             self.deleted += data["deleted"]
+            self.gaps.append(data)
         else:
             self.records += data
         return data

@@ -7,6 +7,8 @@ package struct FilterInput {
         case null
         /// The stored bytes. They are text to a string function, and JSON to the selection of a field.
         case bytes(UnsafeRawBufferPointer)
+        /// The stored bytes of a part that names a schema, and cannot be decoded by it.
+        case undecodable(UnsafeRawBufferPointer)
         /// The JSON text that a schema or a format has made of the stored bytes.
         case decoded(UnsafeRawBufferPointer)
         /// The two JSON texts of a Protobuf message. `count == 0` needs the first, and `has(count)` the second.
@@ -21,7 +23,7 @@ package struct FilterInput {
         var text: UnsafeRawBufferPointer {
             switch self {
             case .null: UnsafeRawBufferPointer(start: nil, count: 0)
-            case .bytes(let text), .decoded(let text), .message(let text, _): text
+            case .bytes(let text), .undecodable(let text), .decoded(let text), .message(let text, _): text
             }
         }
 

@@ -309,3 +309,16 @@ def test_the_analysis_shows_keys_as_numbers(console, site, name):
     console.main.get_by_label("Key format").select_option(label="Integer")
     console.follow("4711")
     console.shows("Finished: 2 records found")
+
+
+def test_records_that_cannot_be_judged_are_reported(console, site, name):
+    records = [{"value": {"total": 7}}, {"value": {"total": "many"}}]
+    site.create(name, records)
+    report = "Left out 1 record that could not be judged. The first is at offset"
+    console.open("topics", name)
+    search(console, {"Filter": "total > 5 or totl > 5"})
+    console.inspect(f"{report} 1 of {name}-0", "No record had the field value.totl")
+    console.click("Live tail")
+    expect(console.main.get_by_text("Live", exact=True)).to_be_visible()
+    site.produce(name, records)
+    console.inspect(f"{report} 3 of {name}-0", "No record had the field value.totl")

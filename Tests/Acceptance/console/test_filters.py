@@ -4,7 +4,9 @@ import json
 import random
 import re
 import shlex
+import signal
 import struct
+import subprocess
 import uuid
 
 import pytest
@@ -16,10 +18,13 @@ from testkit.http_api import Api, column, open_transaction, problem, producer, r
 from testkit.pages import code_blocks, run_script, shell_blocks
 from testkit.paths import BINARY, ROOT
 from testkit.records import FIRST_TIMESTAMP
+from testkit.registries import Registry, avro, protobuf
 from testkit.reserved_ports import reserve_port
 from testkit.selection import SEED
 
 pytestmark = pytest.mark.martlet
+
+UNKNOWN_SCHEMA = b"\0\0\1\0\0\2"
 
 
 @pytest.fixture(scope="module")
@@ -171,16 +176,127 @@ def test_an_error_in_a_filter_has_its_place(api, topic):
         assert problem(api.search, topic, filter=condition)["status"] == 400
 
 
-def test_the_broker_refuses_a_costly_filter_that_a_command_runs(api, broker, topic):
-    api.produce(api.create(topic), "[1]", json.dumps(list(range(40))))
+def summary(reports):
+    """The sum of some `unjudged`, and the offset and the reason of their first record."""
+    first = next(each["first"] for each in reports if each["first"])
+    return sum(column(reports, "count")), first["offset"], first["reason"]
+
+
+def check_api_reports(api, topic, reason, **conditions):
+    """The offsets 0 and 2 match, and 1 cannot be judged."""
+    target = api.create(f"{topic}.copy")
+    requests = [
+        ("search", {"order": "oldest", "limit": 1}),
+        ("search", {"order": "newest", "limit": 1}),
+        ("replay", {"target": target, "dryRun": True}),
+        ("replay", {"target": target}),
+    ]
+    summaries = set()
+    for route, parameters in requests:
+        steps = list(api.steps("POST", f"/topics/{topic}/{route}", **parameters, **conditions))
+        assert sum(step.get("count", len(step["records"])) for step in steps) == 2
+        summaries.add(summary(column(column(steps, "coverage"), "unjudged")))
+    with api.follow(topic, offset=0, **conditions) as stream:
+        assert column(stream.take(2), "offset") == [0, 2]
+        summaries.add(summary(column(stream.gaps, "unjudged")))
+    [(count, offset, reported)] = summaries
+    assert (count, offset) == (1, 1) and reason in reported
+
+
+def test_the_broker_reports_a_costly_record_that_a_command_judges(api, broker, topic):
+    api.produce(api.create(topic), "[39]", json.dumps(list(range(40))), "[39]")
     condition = "value.exists(a, value.exists(b, value.exists(c, a + b + c == 117)))"
-    for order in "oldest", "newest":
-        refused = problem(api.search, topic, filter=condition, order=order)
-        assert refused["status"] == 400 and "too much work for offset 1" in refused["detail"]
-    assert problem(api.replay, topic, filter=condition, target=topic)["status"] == 400
-    with api.follow(topic, offset=0, filter=condition) as stream:
-        assert stream.ending() == 400
-    assert len(consume(broker, topic, "--filter", condition).stdout.splitlines()) == 1
+    check_api_reports(api, topic, "too much work", filter=condition)
+    assert len(consume(broker, topic, "--filter", condition).stdout.splitlines()) == 3
+
+
+@pytest.mark.parametrize(
+    ("name", "condition", "content", "reason"),
+    [
+        ("filter", 'phone.startsWith("+49")', b'{"phone": 4930}', "does not apply to a number"),
+        ("filter", 'phone == "+4930"', b'{"phone": "+4', "malformed JSON"),
+        ("filter", "not has(fax)", UNKNOWN_SCHEMA, "the value cannot be decoded"),
+        ("where", "phone=+4930", b'{"phone": "+4', "malformed JSON"),
+        ("where", "phone=+4930", b"<phone/>", "not a JSON object"),
+        ("where", "phone=+4930", UNKNOWN_SCHEMA, "the value cannot be decoded"),
+        ("text", "+4930", UNKNOWN_SCHEMA, "the value cannot be decoded"),
+        ("key", "ann", UNKNOWN_SCHEMA, "the key cannot be decoded"),
+    ],
+)
+def test_a_record_that_cannot_be_judged_is_reported_everywhere(api, broker, topic, name, condition, content, reason):
+    good = {"key": "ann", "value": '{"phone": "+4930"}'}
+    send(producer(broker), api.create(topic), [good, {"key": content, "value": content}, good])
+    check_api_reports(api, topic, reason, **{name: [condition] if name == "where" else condition})
+    option = "--grep" if name == "text" else f"--{name}"
+    for command in ["consume", topic, "--until-end"], ["consume", topic, "--last", "5"], ["replay", topic, topic]:
+        warnings = martlet(*command, option, condition, broker=broker, status=0).stderr
+        assert f"left out 1 record that could not be judged, the first at offset 1 of {topic}-0" in warnings
+        assert reason in warnings
+    assert "judged" not in consume(broker, topic, option, condition, "--header", "absent").stderr
+
+
+def test_get_reports_keys_that_it_cannot_decode_without_a_registry(tmp_path):
+    with brokers.Martlet(tmp_path, http_api.SETTINGS) as broker:
+        send(producer(broker), Api(broker).create("users"), [{"key": UNKNOWN_SCHEMA, "value": "x"}])
+        assert "no registry is available" in martlet("get", "users", "ann", broker=broker, status=3).stderr
+
+
+def test_a_consumer_that_waits_warns_at_once(api, broker, topic):
+    api.produce(api.create(topic), "plain", "text", '{"total": 2}')
+    command = [BINARY, "consume", topic, "--from", "beginning", "--filter", "total > 1", "-b", broker.address]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as consumer:
+        try:
+            assert "cannot be judged, the first at offset 0" in consumer.stdout.readline()
+            assert "total" in consumer.stdout.readline()
+        finally:
+            consumer.send_signal(signal.SIGINT)
+        assert "left out 2 records" in consumer.stdout.read()
+
+
+def test_a_stream_says_when_its_missing_fields_change(api, topic):
+    api.produce(api.create(topic), "{}")
+    with api.follow(topic, offset=0, filter="total > 1") as stream:
+        stream.until(lambda: stream.gaps)
+        api.produce(topic, '{"total": 2}')
+        stream.take(1)
+        assert column(stream.gaps, "missingFields") == [["value.total"], []]
+
+
+def test_a_field_has_one_path_in_all_branches_of_a_union(api, broker, topic):
+    time = {"type": "long", "logicalType": "timestamp-millis"}
+    branches = [json.loads(avro(name, order=["int", "long"], at=time)["schema"]) for name in ("Shipped", "Cancelled")]
+    prefix = struct.pack(">bi", 0, Registry(broker).register(f"{topic}-value", {"schema": json.dumps(branches)}))
+    # Zigzag numbers: the branch of the event, that of its order, the order 7, and the time 1.
+    events = [{"value": prefix + bytes([branch, branch, 14, 2])} for branch in (0, 2)]
+    send(producer(broker), api.create(topic), events)
+    assert column(api.search(topic, filter="order == 7 and at < now"), "offset") == [0, 1]
+    assert column(api.search(topic, where=["order=7"]), "offset") == [0, 1]
+    assert column(api.search(topic, text="Cancelled"), "offset") == [1]
+
+
+def test_a_message_that_has_no_json_is_reported(api, broker, topic):
+    schema = protobuf('import "google/protobuf/duration.proto"; message Job { google.protobuf.Duration took = 1; }')
+    prefix = struct.pack(">bib", 0, Registry(broker).register(f"{topic}-value", schema), 0)
+    one_second = b"\x0a\x02\x08\x01"
+    # Negative seconds with positive nanoseconds, as betterproto writes them.
+    mixed_signs = b"\x0a\x0d\x08" + b"\xff" * 9 + b"\x01\x10\x01"
+    jobs = [{"value": prefix + each} for each in (one_second, mixed_signs, one_second)]
+    send(producer(broker), api.create(topic), jobs)
+    check_api_reports(api, topic, "cannot be decoded", filter='took < duration("1.5s")')
+
+
+def test_no_timestamp_and_no_format_are_reported(api, broker, topic):
+    send(producer(broker), api.create(topic), [{"value": struct.pack(">q", 42), "timestamp": -1}])
+    for condition, reason in {"timestamp < now": "no timestamp", "value != 42": "name its format"}.items():
+        done = consume(broker, topic, "--filter", condition)
+        assert not done.stdout and reason in done.stderr
+    assert api.search(topic, filter="not has(timestamp) and timestampMs == -1")
+
+
+def test_escaped_text_is_found_in_what_is_almost_json(api, topic):
+    name = json.dumps("Müller")
+    api.produce(api.create(topic), f"[{name}, NaN]", f"\ufeff[{name}]", f"INFO {name}")
+    assert len(api.search(topic, text="Müller")) == len(api.search(topic, filter='value.contains("Müller")')) == 3
 
 
 @pytest.mark.parametrize("limit", [7, 1000])

@@ -10,7 +10,7 @@ from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions
 
 from testkit import http_api, queues
-from testkit.cli import run
+from testkit.cli import martlet, run
 from testkit.http_api import Api, column, refusal
 from testkit.queues import NO_COPY, QUICK_CLEANING, acknowledge, numbers, recreate, redrive, reject, state, take
 from testkit.waiting import wait_until
@@ -142,6 +142,18 @@ def test_letters_in_a_restored_log_are_not_taken_for_sent_ones(broker, queue, tm
     assert numbers(queue.letters()) == [0, 1, 4, 5]
     assert send(broker) == 2
     assert numbers(sent_back(broker)) == list(range(6))
+
+
+def test_a_letter_that_cannot_be_judged_is_reported_and_stays(broker, queue):
+    queue.add(["1", "two", "3"])
+    reject(queue, 3)
+    for is_dry_run in True, False:
+        step = Api(broker).post(ROUTE, filter="value > 0", dryRun=is_dry_run)
+        assert (step["count"], step["unjudged"]["count"], step["unjudged"]["first"]["offset"]) == (2, 1, 1)
+    done = martlet("group", "redrive", "workers", "--filter", "value > 0", "--execute", "--json", broker=broker)
+    assert json.loads(done.stdout)["unjudged"] == step["unjudged"]
+    assert "could not be judged, the first at offset 1 of dlq.jobs-0" in done.stderr
+    assert send(broker) == 1
 
 
 def test_a_negated_filter_does_not_select_a_letter_whose_record_it_cannot_see(broker, queue):

@@ -16,7 +16,7 @@ package final class ReplayRun {
         package var matches = 0
         package var scanned = 0
         package var deleted: Int64 = 0
-        package var undecoded = 0
+        package var unjudged = UnjudgedRecords()
         package var rest: OffsetRanges
         /// The first matches, if nothing is written.
         package var preview = TextTable(["record", "key", "value", "time"])
@@ -82,7 +82,7 @@ package final class ReplayRun {
     private func add(_ coverage: RecordSearch.Coverage, rest: OffsetRanges) {
         outcome.scanned += coverage.records
         outcome.deleted &+= coverage.deleted
-        outcome.undecoded += coverage.undecoded
+        outcome.unjudged.add(coverage.unjudged)
         outcome.rest = rest
         progress.count(outcome.scanned)
     }

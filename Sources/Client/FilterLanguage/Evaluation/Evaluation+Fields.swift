@@ -5,6 +5,8 @@ import MartletTextFormats
 extension Evaluation {
     /// The work of stepping to the next element or header, apart from the bytes that it reads.
     private static let workPerElement = 16
+    /// Kafka's NO_TIMESTAMP. As a number it would be older than any time.
+    private static let noTimestamp: Int64 = -1
 
     mutating func value(of variable: RecordVariable) -> Value {
         switch variable {
@@ -15,6 +17,7 @@ extension Evaluation {
         case .headers: .headers
         case .partition: .integer(Int128(record.partition))
         case .offset: .integer(Int128(record.offset))
+        case .timestamp where record.timestamp == Self.noTimestamp: .error(.noTimestamp)
         case .timestamp, .timestampMs: .integer(Int128(record.timestamp))
         }
     }
@@ -23,6 +26,7 @@ extension Evaluation {
         switch part {
         case .null: return .null
         case .bytes(let bytes): return .payload(bytes)
+        case .undecodable(let bytes): return .undecodable(bytes)
         case .decoded(let json):
             let decoded = value(ofJSON: json)
             if case .container = decoded { return .payload(json) }
@@ -34,7 +38,7 @@ extension Evaluation {
 
     private mutating func text(of part: FilterInput.Part) -> Value {
         let whole = value(of: part)
-        if case .null = whole { return .null }
+        guard whole.kind != nil else { return whole }
         return .string(whole.asText ?? part.text)
     }
 
@@ -42,30 +46,35 @@ extension Evaluation {
 
     /// Returns the field or the header with a name, or the element with an index.
     mutating func select(_ key: Value, in container: Value) -> Value {
-        if case .headers = container {
-            guard let name = key.asText else { return .unknown }
-            return header(named: name)
+        guard key.kind == .string || key.kind == .number else {
+            return Operation.selection.failure(for: container, and: key)
         }
-        guard var scanner = scanner(of: container) else { return .unknown }
-        defer { finish(scanner) }
-        if scanner.isObject {
-            guard let name = key.asText else { return .unknown }
+        if case .headers = container, let name = string(of: key)?.asText { return header(named: name) }
+        guard var scanner = scanner(of: container) else {
+            if case .payload = container { return .error(.notJSON) }
+            return Operation.selection.failure(for: container, and: key)
+        }
+        defer { charge(work: scanner.position) }
+        // A name may be a number, since JSON has the numeric keys of a Protobuf map as strings.
+        if scanner.isObject, let name = string(of: key)?.asText {
             while let member = scanner.next() {
                 if isNamed(member, name) { return value(ofJSON: member.value) }
             }
-        } else if case .integer(var elementsToSkip) = key, elementsToSkip >= 0 {
+        } else {
+            charge(work: key.numberParsingWork)
+            guard var elementsToSkip = key.asInteger, elementsToSkip >= 0 else { return .error(.invalidIndex) }
             while let element = scanner.next() {
                 if elementsToSkip == 0 { return value(ofJSON: element.value) }
                 elementsToSkip -= 1
             }
         }
-        return .unknown
+        return scanner.isMalformed ? .error(.malformedJSON) : .missing
     }
 
     /// Of several headers with one name the last one counts, as for Java's `lastHeader`.
     private mutating func header(named name: UnsafeRawBufferPointer) -> Value {
         charge(work: record.headers.byteCount + Self.workPerElement * record.headers.count)
-        var found = Value.unknown
+        var found = Value.missing
         for header in record.headers where header.key.equals(bytes: name) {
             found = header.value.map(Value.string) ?? .null
         }
@@ -84,8 +93,11 @@ extension Evaluation {
     /// Visits the elements of an array, or the names of an object's fields or of the headers.
     ///
     /// - Parameter visit: returns false to stop. The strings that it makes are freed when it returns.
-    /// - Returns: false if the value is no collection, or if the visit has reached malformed JSON or the limit of work.
-    mutating func forEachElement(of collection: Value, visit: (inout Evaluation, Value) -> Bool) -> Bool {
+    /// - Returns: the operation's result if the value is no collection, or if the visit has reached malformed JSON or
+    ///   the limit of work; otherwise nil.
+    mutating func forEachElement(
+        of collection: Value, for operation: Operation, visit: (inout Evaluation, Value) -> Bool
+    ) -> Value? {
         let olderStrings = arena.count
         if case .headers = collection {
             for header in record.headers {
@@ -94,9 +106,9 @@ extension Evaluation {
                 arena.removeAll(keepingFirst: olderStrings)
                 if !continues || isOverLimit { break }
             }
-            return !isOverLimit
+            return isOverLimit ? .error(.tooCostly) : nil
         }
-        guard var scanner = scanner(of: collection) else { return false }
+        guard var scanner = scanner(of: collection) else { return operation.failure(for: collection) }
         while !isOverLimit, let item = scanner.next() {
             charge(work: Self.workPerElement)
             let element = value(ofJSON: item.name ?? item.value)
@@ -104,8 +116,9 @@ extension Evaluation {
             arena.removeAll(keepingFirst: olderStrings)
             if !continues { break }
         }
-        finish(scanner)
-        return !scanner.isMalformed && !isOverLimit
+        charge(work: scanner.position)
+        if scanner.isMalformed { return .error(.malformedJSON) }
+        return isOverLimit ? .error(.tooCostly) : nil
     }
 
     /// Whether the record has a field.
@@ -115,7 +128,7 @@ extension Evaluation {
     }
 
     private mutating func has(_ steps: ArraySlice<FieldPath.Step>, in container: Value) -> Bool {
-        if case .unknown = container { return false }
+        guard container.isPresent else { return false }
         guard let step = steps.first else { return true }
         guard !isOverLimit else { return false }
         switch step {
@@ -127,7 +140,7 @@ extension Evaluation {
             return has(steps.dropFirst(), in: element)
         case .anyElement:
             guard var scanner = scanner(of: container) else { return false }
-            defer { finish(scanner) }
+            defer { charge(work: scanner.position) }
             while !isOverLimit, let item = scanner.next() {
                 let element = value(ofJSON: item.value)
                 if has(steps.dropFirst(), in: element) { return true }
@@ -150,11 +163,6 @@ extension Evaluation {
         }
     }
 
-    private mutating func finish(_ scanner: JSONScanner) {
-        charge(work: scanner.position)
-        if scanner.isMalformed { hasSeenMalformedJSON = true }
-    }
-
     /// - Parameter text: one JSON value, without white space around it.
     private mutating func value(ofJSON text: UnsafeRawBufferPointer) -> Value {
         switch text.first {
@@ -165,9 +173,7 @@ extension Evaluation {
         case UInt8(ascii: "n") where text.elementsEqual("null".utf8): return .null
         default:
             charge(work: 8 * text.count)
-            if let number = Value(number: text) { return number }
-            hasSeenMalformedJSON = true
-            return .unknown
+            return Value(number: text) ?? .error(.malformedJSON)
         }
     }
 
@@ -177,8 +183,7 @@ extension Evaluation {
         charge(work: 4 * (Self.workPerElement + quoted.count))
         var unescaped = Array(quoted)
         guard let token = try? JSONTokenizer.tokens(overwriting: &unescaped).first else {
-            hasSeenMalformedJSON = true
-            return .unknown
+            return .error(.malformedJSON)
         }
         return .string(arena.copy(unescaped.dropFirst(Int(token.start)).prefix(Int(token.count))))
     }

@@ -1,12 +1,10 @@
 /// Applies an expression to one record after the other, and notes which of its fields no record has had.
 package final class FilterEvaluator {
-    package enum Verdict {
+    package enum Verdict: Equatable {
         case match
+        /// The expression is false, or needs a field that the record lacks.
         case mismatch
-        /// The record does not match, and its key or value only begins like JSON.
-        case malformed
-        /// The evaluation has reached its limit of work, and was given up.
-        case tooCostly
+        case error(EvaluationError)
     }
 
     /// The units of work that any record may take. A unit is about one byte that is read.
@@ -20,7 +18,6 @@ package final class FilterEvaluator {
     package private(set) var wasCostly = false
     private let expression: FilterExpression
     private let limitsWork: Bool
-    private let prefilter: Prefilter
     private let arena = ByteArena()
     private var unseenFields: [FieldPath]
 
@@ -28,7 +25,6 @@ package final class FilterEvaluator {
     package init(_ expression: FilterExpression, limitsWork: Bool) {
         self.expression = expression
         self.limitsWork = limitsWork
-        prefilter = Prefilter(expression.root)
         unseenFields = expression.fields
     }
 
@@ -41,23 +37,17 @@ package final class FilterEvaluator {
     package var missingFields: [String] { unseenFields.map(\.description) }
 
     package func evaluate(_ record: FilterInput) -> Verdict {
-        wasCostly = false
         if !unseenFields.isEmpty { findFields(in: record) }
-        guard prefilter.mayMatch(value: record.value.text) else { return .mismatch }
-        return evaluateWithoutPrefilter(record)
-    }
-
-    func evaluateWithoutPrefilter(_ record: FilterInput) -> Verdict {
         var evaluation = Evaluation(of: record, arena: arena, limits: limits(for: record))
         let result = evaluation.value(of: expression.root)
-        arena.removeAll()
-        wasCostly = evaluation.totalWork > Self.costlyWork
-        if evaluation.isOverLimit { return .tooCostly }
-        if case .bool(true) = result { return .match }
-        return evaluation.hasSeenMalformedJSON ? .malformed : .mismatch
+        defer { arena.removeAll() }
+        wasCostly = evaluation.totalWork > Self.costlyWork || evaluation.isOverLimit
+        if evaluation.isOverLimit { return .error(.tooCostly) }
+        if case .bool(let isTrue) = result { return isTrue ? .match : .mismatch }
+        return Operation.logic.failure(for: result).asError.map(Verdict.error) ?? .mismatch
     }
 
-    /// This is a pass of its own, since the prefilter, `&&` and `||` keep an evaluation from reaching every field.
+    /// This is a pass of its own, since `&&` and `||` keep an evaluation from reaching every field.
     private func findFields(in record: FilterInput) {
         var evaluation = Evaluation(of: record, arena: arena, limits: limits(for: record))
         unseenFields.removeAll { evaluation.has($0) }

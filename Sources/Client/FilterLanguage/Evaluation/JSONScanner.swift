@@ -53,7 +53,7 @@ struct JSONScanner {
         return item
     }
 
-    private var closer: Unicode.Scalar { isObject ? "}" : "]" }
+    fileprivate var closer: Unicode.Scalar { isObject ? "}" : "]" }
 
     /// Reads an item and what follows it. A number at the end of a truncated text may have lost digits, so it does not count.
     @inline(__always)
@@ -162,6 +162,15 @@ struct JSONScanner {
     @inline(__always)
     private mutating func skipSpace() {
         while peek.isJSONSpace { position &+= 1 }
+    }
+}
+
+extension UnsafeRawBufferPointer {
+    /// Why the first and the last character show that this text is not a JSON object or array; nil if they do not.
+    package var errorInJSONBrackets: EvaluationError? {
+        guard let scanner = JSONScanner(self) else { return .notJSON }
+        let end = last { !$0.isJSONSpace }
+        return end == UInt8(ascii: scanner.closer) ? nil : .malformedJSON
     }
 }
 

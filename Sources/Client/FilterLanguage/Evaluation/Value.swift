@@ -2,8 +2,9 @@ import Glibc
 
 /// The result of an expression. It owns none of the bytes that it points to.
 enum Value {
-    /// CEL's error value: a field is missing, or an operation does not apply.
-    case unknown
+    /// The record lacks a field, or has null where an operation needs more. That is ordinary, and is not reported.
+    case missing
+    case error(EvaluationError)
     case null
     case bool(Bool)
     /// Ids are often unsigned, or have 20 digits. As a `Double` such an id would be equal to its neighbours.
@@ -15,7 +16,42 @@ enum Value {
     case payload(UnsafeRawBufferPointer)
     /// The text of a JSON object or array inside a payload.
     case container(UnsafeRawBufferPointer)
+    /// The stored bytes of a key or value that cannot be decoded.
+    case undecodable(UnsafeRawBufferPointer)
     case headers
+
+    var isPresent: Bool {
+        switch self {
+        case .missing, .error: false
+        default: true
+        }
+    }
+
+    /// The error that an operation on this value results in.
+    var asError: EvaluationError? {
+        switch self {
+        case .error(let error): error
+        case .undecodable: .undecodable
+        default: nil
+        }
+    }
+
+    var kind: EvaluationError.Kind? {
+        switch self {
+        case .missing, .error, .null, .undecodable: nil
+        case .bool: .boolean
+        case .integer, .double: .number
+        case .string, .payload: .string
+        case .container(let text): text.first == UInt8(ascii: "[") ? .array : .object
+        case .headers: .object
+        }
+    }
+
+    /// Whether this is a whole key or value of at most eight bytes that is no text.
+    fileprivate var mayBeBinaryNumber: Bool {
+        guard case .payload(let bytes) = self, bytes.count <= 8 else { return false }
+        return bytes.contains { $0 < UInt8(ascii: "\t") } || String(validating: bytes, as: UTF8.self) == nil
+    }
 
     var asText: UnsafeRawBufferPointer? {
         switch self {
@@ -40,6 +76,15 @@ enum Value {
         // Converting 64 bits is one instruction, and converting 128 bits is many.
         case .integer(let integer): Int64(exactly: integer).map { Double($0) } ?? Double(integer)
         case .double(let double): double
+        default: nil
+        }
+    }
+
+    /// The integer that this value is equal to.
+    var asInteger: Int128? {
+        switch asNumber {
+        case .integer(let integer): integer
+        case .double(let double): Int128(exactly: double)
         default: nil
         }
     }
@@ -98,35 +143,48 @@ enum Value {
 extension Comparison {
     /// Compares numbers by value and strings by their bytes. Values of different kinds are unequal, and have no order.
     func apply(to left: Value, and right: Value) -> Value {
+        // Protobuf writes only as many digits of a second as it needs, and by its bytes `56Z` would come after `56.500Z`.
+        if isOrdering, let left = left.asNanoseconds, let right = right.asNanoseconds {
+            return .bool(holds(between: left, and: right))
+        }
         if let leftText = left.asText, let rightText = right.asText, !ordersAsNumbers(left, right) {
             return .bool(holds(between: order(of: leftText, and: rightText), and: 0))
         }
-        switch (left, right) {
-        case (.unknown, _), (_, .unknown): return .unknown
-        case (.bool(let left), .bool(let right)): return equality(left == right)
-        case (.null, .null): return equality(true)
-        case (.container, .container), (.headers, .headers): return .unknown
-        default: break
-        }
-        guard let left = left.asNumber, let right = right.asNumber else { return equality(false) }
-        if case .integer(let left) = left, case .integer(let right) = right {
+        let leftNumber = left.asNumber
+        let rightNumber = right.asNumber
+        if case .integer(let left) = leftNumber, case .integer(let right) = rightNumber {
             return .bool(holds(between: left, and: right))
         }
-        guard let left = left.asDouble, let right = right.asDouble else { return .unknown }
-        return .bool(holds(between: left, and: right))
+        if let left = leftNumber?.asDouble, let right = rightNumber?.asDouble {
+            return .bool(holds(between: left, and: right))
+        }
+        if case .bool(let left) = left, case .bool(let right) = right {
+            return .bool(holds(between: left ? 1 : 0, and: right ? 1 : 0))
+        }
+        if leftNumber != nil && right.mayBeBinaryNumber || rightNumber != nil && left.mayBeBinaryNumber {
+            return .error(.binaryNumber)
+        }
+        guard !isOrdering, let areEqual = Self.equalityByKind(of: left, and: right) else {
+            return Operation.comparison(self).failure(for: left, and: right)
+        }
+        return .bool(self == .equal ? areEqual : !areEqual)
     }
+
+    private var isOrdering: Bool { self != .equal && self != .notEqual }
 
     /// Protobuf's 64-bit integers are strings, and by their bytes 10 would come before 9. But `"007"` is not equal to `"7"`.
     private func ordersAsNumbers(_ left: Value, _ right: Value) -> Bool {
-        self != .equal && self != .notEqual && left.asNumber != nil && right.asNumber != nil
+        isOrdering && left.asNumber != nil && right.asNumber != nil
     }
 
-    /// Returns the result for values that can be equal, but have no order.
-    private func equality(_ areEqual: Bool) -> Value {
-        switch self {
-        case .equal: .bool(areEqual)
-        case .notEqual: .bool(!areEqual)
-        case .less, .lessOrEqual, .greater, .greaterOrEqual: .unknown
+    /// Returns whether two values are equal; nil if their kinds do not decide that.
+    private static func equalityByKind(of left: Value, and right: Value) -> Bool? {
+        switch (left, right) {
+        case (.missing, _), (_, .missing), (.error, _), (_, .error): nil
+        case (.null, .null): true
+        case (.null, _), (_, .null): false
+        case (.undecodable, _), (_, .undecodable), (.payload, .container), (.container, .payload): nil
+        default: left.kind == right.kind ? nil : false
         }
     }
 
@@ -152,13 +210,21 @@ extension Comparison {
 }
 
 extension Arithmetic {
-    /// An overflow and a division by zero are unknown. A division keeps its fraction, since JSON has one kind of number.
+    /// An overflow and a division by zero are errors. A division keeps its fraction, since JSON has one kind of number.
     func apply(to left: Value, and right: Value) -> Value {
-        guard let left = left.asNumber, let right = right.asNumber else { return .unknown }
-        if self != .divide, case .integer(let left) = left, case .integer(let right) = right {
+        let leftNumber = left.asNumber
+        let rightNumber = right.asNumber
+        guard let leftDouble = leftNumber?.asDouble, let rightDouble = rightNumber?.asDouble else {
+            return Operation.arithmetic(self).failure(for: left, and: right)
+        }
+        if self == .divide || self == .remainder, rightDouble == 0 { return .error(.divisionByZero) }
+        if case .integer(let left) = leftNumber, case .integer(let right) = rightNumber {
             return apply(toIntegers: left, and: right)
         }
-        guard let left = left.asDouble, let right = right.asDouble else { return .unknown }
+        return apply(toDoubles: leftDouble, and: rightDouble)
+    }
+
+    private func apply(toDoubles left: Double, and right: Double) -> Value {
         let result =
             switch self {
             case .add: left + right
@@ -167,7 +233,7 @@ extension Arithmetic {
             case .divide: left / right
             case .remainder: left.truncatingRemainder(dividingBy: right)
             }
-        return result.isFinite ? .double(result) : .unknown
+        return result.isFinite ? .double(result) : .error(.overflow)
     }
 
     private func apply(toIntegers left: Int128, and right: Int128) -> Value {
@@ -179,7 +245,13 @@ extension Arithmetic {
             case .divide: left.dividedReportingOverflow(by: right)
             case .remainder: left.remainderReportingOverflow(dividingBy: right)
             }
-        return result.overflow ? .unknown : .integer(result.partialValue)
+        guard !result.overflow else { return .error(.overflow) }
+        guard self == .divide, !left.isMultiple(of: right) else { return .integer(result.partialValue) }
+        // A quotient that is rounded to an integer, or past one, would be equal to that of a neighbouring id.
+        let quotient = Double(left) / Double(right)
+        let whole = quotient.rounded(.towardZero)
+        guard quotient != whole, Int128(exactly: whole) == result.partialValue else { return .error(.inexactQuotient) }
+        return .double(quotient)
     }
 }
 

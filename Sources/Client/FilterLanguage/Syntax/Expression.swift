@@ -1,5 +1,3 @@
-import MartletRegularExpressions
-
 /// The syntax tree of a filter.
 indirect enum Expression {
     case literal(Value)
@@ -19,8 +17,10 @@ indirect enum Expression {
     /// `x in value.tags`
     case isIn(Expression, collection: Expression)
     case convert(Expression, Conversion)
+    /// A field beside a time or a duration, as in `paid < now`. If it is a text, it is read as one of those.
+    case milliseconds(Expression)
     case test(Expression, StringTest, Expression)
-    case matches(Expression, RegularExpression, pattern: String)
+    case matches(Expression, Pattern)
     case quantify(Quantifier, collection: Expression, condition: Expression)
 }
 
@@ -29,7 +29,7 @@ enum RecordVariable: String, CaseIterable {
     case key, keyAsText, value, valueAsText, headers, partition, offset, timestamp, timestampMs
 }
 
-enum Comparison: String {
+package enum Comparison: String {
     case equal = "=="
     case notEqual = "!="
     case less = "<"
@@ -38,7 +38,7 @@ enum Comparison: String {
     case greaterOrEqual = ">="
 }
 
-enum Arithmetic: String {
+package enum Arithmetic: String {
     case add = "+"
     case subtract = "-"
     case multiply = "*"
@@ -47,15 +47,17 @@ enum Arithmetic: String {
 }
 
 /// The functions of one argument.
-enum Conversion: String, CaseIterable {
-    case size, int, double, string, timestamp, lowerAscii, upperAscii
+package enum Conversion: String, CaseIterable {
+    case size, int, double, string, timestamp, duration, lowerAscii, upperAscii
+
+    var makesTime: Bool { self == .timestamp || self == .duration }
 }
 
-enum StringTest: String, CaseIterable {
+package enum StringTest: String, CaseIterable {
     case contains, startsWith, endsWith
 }
 
-enum Quantifier: String, CaseIterable {
+package enum Quantifier: String, CaseIterable {
     case exists, all
 }
 

@@ -1,4 +1,3 @@
-import MartletPlainText
 import MartletRegularExpressions
 
 /// Functions and macros. As in CEL, `f(x, y)` and `x.f(y)` are the same call.
@@ -44,15 +43,9 @@ extension Parser {
             }
             testsPresence = true
             return try combine(arguments, into: .has(arguments[0].expression), kind: .boolean, from: start)
-        case "duration":
-            try require(arguments, count: 1, for: name)
-            guard let milliseconds = arguments[0].literalText.flatMap(Self.milliseconds(ofDuration:)) else {
-                throw FilterError("a duration like \"90s\", \"1h30m\" or \"7d\" is expected", at: arguments[0].position)
-            }
-            return try combine(arguments, into: .literal(.integer(Int128(milliseconds))), kind: .number, from: start)
         default:
             let names =
-                StringTest.allCases.map(\.rawValue) + ["matches", "has", "duration"]
+                StringTest.allCases.map(\.rawValue) + ["matches", "has"]
                 + Quantifier.allCases.map(\.rawValue) + Conversion.allCases.map(\.rawValue)
             throw FilterError(
                 "there is no function '\(name.text)'; there are \(names.joined(separator: ", "))", at: name.position)
@@ -88,15 +81,23 @@ extension Parser {
             try require(argument, toBe: .string)
             kind = .string
         case .timestamp:
-            try require(argument, toBe: .string)
             kind = .number
-            guard let text = argument.literalText else { break }
-            guard let milliseconds = Instant.milliseconds(text) else {
+            guard case .literal(let literal) = argument.expression else { break }
+            guard let time = literal.asTimestamp else {
                 throw FilterError("a time like \"2026-11-25T20:45:56Z\" is expected", at: argument.position)
             }
-            expression = .literal(.integer(Int128(milliseconds)))
+            expression = .literal(time)
+        case .duration:
+            kind = .number
+            guard case .literal(let literal) = argument.expression else { break }
+            guard let duration = literal.asDuration else {
+                throw FilterError("a duration like \"90s\", \"1h30m\" or \"7d\" is expected", at: argument.position)
+            }
+            expression = .literal(duration)
         }
-        return try combine([argument], into: expression, kind: kind, from: start)
+        var converted = try combine([argument], into: expression, kind: kind, from: start)
+        converted.isTime = conversion.makesTime
+        return converted
     }
 
     private mutating func match(of subject: Operand, against pattern: Operand) throws(FilterError) -> Expression {
@@ -110,8 +111,8 @@ extension Parser {
                 "a filter can have at most \(Self.maximumRegularExpressions) regular expressions", at: pattern.position)
         }
         do throws(RegularExpressionError) {
-            let compiled = try RegularExpression(text, memoryLimit: Self.regularExpressionBytes)
-            return .matches(subject.expression, compiled, pattern: text)
+            let compiled = try Pattern(text, memoryLimit: Self.regularExpressionBytes)
+            return .matches(subject.expression, compiled)
         } catch {
             throw FilterError("this is no regular expression of RE2: \(error)", at: pattern.position)
         }
@@ -121,22 +122,6 @@ extension Parser {
         guard arguments.count != count else { return }
         let usage = count == 1 ? "\(function.text)(X)" : "FIELD.\(function.text)(\"...\")"
         throw FilterError("this function is written as \(usage)", at: function.position)
-    }
-
-    /// Parses a sequence of whole numbers with units, such as `1h30m`.
-    private static func milliseconds(ofDuration text: String) -> Int64? {
-        var rest = text[...]
-        var total: Int64 = 0
-        repeat {
-            let digits = rest.prefix(while: \.isNumber)
-            let unit = rest.dropFirst(digits.count).prefix(while: \.isLetter)
-            rest = rest.dropFirst(digits.count + unit.count)
-            guard let part = unit == "ms" ? Int64(digits) : Instant.duration(String(digits + unit)) else { return nil }
-            let sum = total.addingReportingOverflow(part)
-            guard !sum.overflow else { return nil }
-            total = sum.partialValue
-        } while !rest.isEmpty
-        return total
     }
 }
 

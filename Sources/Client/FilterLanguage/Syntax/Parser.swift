@@ -29,6 +29,13 @@ struct Parser {
         var depth = 1
         /// Set if the operand is a variable of the record, or a field of one.
         var path: FieldPath?
+        /// Whether it is a time or a duration.
+        var isTime = false
+
+        /// Returns the expression for a comparison or a calculation with other operands.
+        func expression(beside others: [Operand]) -> Expression {
+            kind != .number && others.contains(where: \.isTime) ? .milliseconds(expression) : expression
+        }
     }
 
     /// The variable of an `exists` or `all` whose condition is being parsed.
@@ -114,8 +121,9 @@ struct Parser {
         let right = try parseSum()
         try requireComparable(left, with: right)
         try requireComparable(right, with: left)
-        return try combine(
-            [left, right], into: .compare(left.expression, comparison, right.expression), kind: .boolean)
+        let expression = Expression.compare(
+            left.expression(beside: [right]), comparison, right.expression(beside: [left]))
+        return try combine([left, right], into: expression, kind: .boolean)
     }
 
     /// Parses what follows `in`.
@@ -129,7 +137,10 @@ struct Parser {
             return try combine([item, collection], into: expression, kind: .boolean)
         }
         let choices = try parseList(until: "]")
-        return try combine([item] + choices, into: .isAmong(item.expression, choices.map(\.expression)), kind: .boolean)
+        let operands = [item] + choices
+        let expression = Expression.isAmong(
+            item.expression(beside: choices), choices.map { $0.expression(beside: operands) })
+        return try combine(operands, into: expression, kind: .boolean)
     }
 
     private mutating func parseSum() throws(FilterError) -> Operand {
@@ -153,8 +164,12 @@ struct Parser {
     private func calculation(_ operation: Arithmetic, left: Operand, right: Operand) throws(FilterError) -> Operand {
         try require(left, toBe: .number)
         try require(right, toBe: .number)
-        return try combine(
-            [left, right], into: .calculate(left.expression, operation, right.expression), kind: .number)
+        let expression = Expression.calculate(
+            left.expression(beside: [right]), operation, right.expression(beside: [left]))
+        var result = try combine([left, right], into: expression, kind: .number)
+        // `now / 1000` is no longer in milliseconds.
+        result.isTime = (left.isTime || right.isTime) && (operation == .add || operation == .subtract)
+        return result
     }
 
     private mutating func parseUnary() throws(FilterError) -> Operand {
@@ -252,7 +267,8 @@ struct Parser {
         case "false": return Operand(expression: .literal(.bool(false)), kind: .boolean, position: name.position)
         case "null": return Operand(expression: .literal(.null), kind: .dynamic, position: name.position)
         case "now":
-            return Operand(expression: .literal(.integer(Int128(nowMs))), kind: .number, position: name.position)
+            return Operand(
+                expression: .literal(.integer(Int128(nowMs))), kind: .number, position: name.position, isTime: true)
         case "record":
             try expect(symbol: ".")
             let part = try parseName(expected: "a part of the record, such as value")
@@ -277,7 +293,9 @@ struct Parser {
             case .keyAsText, .valueAsText: .string
             case .partition, .offset, .timestamp, .timestampMs: .number
             }
-        return Operand(expression: .variable(variable), kind: kind, position: position, path: FieldPath(root: variable))
+        return Operand(
+            expression: .variable(variable), kind: kind, position: position, path: FieldPath(root: variable),
+            isTime: variable == .timestamp || variable == .timestampMs)
     }
 
     private func string(_ text: String, at position: Range<Int>) -> Operand {

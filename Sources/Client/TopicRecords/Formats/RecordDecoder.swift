@@ -43,14 +43,14 @@ package struct RecordDecoder {
         return schemas?.failure == nil ? parts : nil
     }
 
-    /// - Parameter withDefaults: for Protobuf, so that a search finds `count=0`.
+    /// - Parameter forFilter: see `SchemaDecoder.decode`.
     @inline(__always)
-    func decode(_ part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition, withDefaults: Bool = false)
+    func decode(_ part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition, forFilter: Bool = false)
         -> DecodedPart?
     {
         // A format excludes schemas, since a large `long` begins with the same bytes as a schema's id.
         guard let format = formats[part] else {
-            return schemas?.decode(part, of: record, in: partition, withDefaults: withDefaults)
+            return schemas?.decode(part, of: record, in: partition, forFilter: forFilter)
         }
         guard let bytes = part == .key ? record.key : record.value, let json = format.decode(bytes) else { return nil }
         return DecodedPart(json: json, encoding: .format(format))

@@ -29,6 +29,8 @@ package final class SchemaDecoder {
     }
     package var onMismatch: (Mismatch) -> Void = { _ in }
     package private(set) var mismatchCount = 0
+    /// Why the last part that was a mismatch could not be decoded.
+    private(set) var lastError: PayloadError?
     /// Why the registry cannot be asked. Nothing is decoded after that.
     package private(set) var failure: (any Error)?
     private var schemas: [SchemaIdentifier: Result<(SchemaType, any ParsedSchema), PayloadError>] = [:]
@@ -42,17 +44,18 @@ package final class SchemaDecoder {
 
     /// Returns nil if the part names no schema, or does not fit it.
     ///
-    /// - Parameter withDefaults: whether Protobuf's fields that have their default values are included.
+    /// - Parameter forFilter: whether a field has the same path in every record. Protobuf's fields that have their default
+    ///   values are then included, and the values of Avro's unions are not wrapped.
     @inline(__always)
-    func decode(_ part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition, withDefaults: Bool = false)
+    func decode(_ part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition, forFilter: Bool = false)
         -> DecodedPart?
     {
-        record.framed(part).flatMap { decode($0, part, at: record.offset, in: partition, withDefaults) }
+        record.framed(part).flatMap { decode($0, part, at: record.offset, in: partition, forFilter) }
     }
 
     private func decode(
         _ framed: FramedPayload, _ part: RecordPart, at offset: Int64, in partition: TopicPartition,
-        _ withDefaults: Bool
+        _ forFilter: Bool
     )
         -> DecodedPart?
     {
@@ -63,9 +66,10 @@ package final class SchemaDecoder {
             guard payload.count <= maximumBytes else { throw PayloadError("it is too large to decode") }
             let json =
                 switch schema {
-                case let avro as AvroSchema: try avro.decode(payload, within: maximumBytes / 8)
+                case let avro as AvroSchema:
+                    try avro.decode(payload, within: maximumBytes / 8, namingBranches: !forFilter)
                 case let protobuf as ProtobufSchema:
-                    try protobuf.decode(payload, messageIndexes: indexes, withDefaults: withDefaults)
+                    try protobuf.decode(payload, messageIndexes: indexes, withDefaults: forFilter)
                 default: try schema.decode(payload, messageIndexes: indexes)
                 }
             let message = type == .protobuf ? schema.recordName(messageIndexes: indexes) : nil
@@ -73,6 +77,7 @@ package final class SchemaDecoder {
                 json: json, encoding: .schema(framed.identifier, message: message), decodedBy: (type, schema))
         } catch let error as PayloadError {
             mismatchCount += 1
+            lastError = error
             mismatched.insert(framed.identifier)
             onMismatch(
                 Mismatch(part: part, partition: partition, offset: offset, schema: framed.identifier, error: error))

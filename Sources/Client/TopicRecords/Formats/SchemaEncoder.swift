@@ -133,7 +133,7 @@ package struct SchemaEncoder: Sendable {
             guard let avro = schema as? AvroSchema else {
                 return try schema.decode(bytes, messageIndexes: messageIndexes)
             }
-            return try avro.decode(bytes, within: Self.decodingSteps + text.count)
+            return try avro.decode(bytes, within: Self.decodingSteps + text.count, namingBranches: true)
         }
         return decoded?.serialized == text
     }

@@ -25,6 +25,9 @@ package struct KeyLookup {
         filter = RecordFilter(conditions, decoder: decoder)
     }
 
+    /// The records whose keys could not be decoded. Any of them may be the latest one of this key.
+    package var unjudged: UnjudgedRecords { filter.unjudged }
+
     /// - Parameters:
     ///   - ranges: of one topic.
     ///   - completion: gets the copy of the record, which may be a tombstone, or nil if there is none.

@@ -21,6 +21,8 @@ package final class Redrive {
         package var resolved = 0
         /// The filter has left them out, and could not see their keys and values, because their letters have no copies.
         package var withoutCopy = 0
+        /// The filter could not judge their letters. The position is in the dead-letter topic.
+        package var unjudged = UnjudgedRecords()
         /// They have no copy and are not in their topics, or the group does not read their topics.
         package var gone: [String] = []
         /// They cannot be read or written for a reason that lasts, such as their size or the user's permissions.
@@ -35,6 +37,7 @@ package final class Redrive {
             looping += step.looping
             resolved += step.resolved
             withoutCopy += step.withoutCopy
+            unjudged.add(step.unjudged)
             gone += step.gone
             refused += step.refused
             failure = step.failure ?? failure
@@ -45,6 +48,7 @@ package final class Redrive {
             return JSON(members: [
                 "count": .integer(sent), "looping": .integer(looping), "gone": .strings(gone),
                 "refused": .array(refusals), "resolved": .integer(resolved), "withoutCopy": .integer(withoutCopy),
+                "unjudged": unjudged.json,
             ])
         }
     }
@@ -179,6 +183,7 @@ package final class Redrive {
             var tally = Tally()
             for letter in step.letters { tally.count(letter) }
             tally.withoutCopy = step.unmatchedWithoutCopy
+            tally.unjudged = step.unjudged
             switch result {
             case .failure(let error): tally.fail(with: error)
             case .success(let unread):

@@ -32,6 +32,8 @@ final class RedriveStep {
     private(set) var letters: [DeadLetter] = []
     /// How many letters without a copy the filter has left out.
     private(set) var unmatchedWithoutCopy = 0
+    /// The letters that the filter could not judge. Like all that are not sent, they stay for later runs.
+    private(set) var unjudged = UnjudgedRecords()
     /// The progress of all partitions; after a success, with this step's.
     private(set) var offsets: [TopicPartition: GroupOffset]
     private let mode: Mode
@@ -89,7 +91,12 @@ final class RedriveStep {
         guard var letter, !wasSent || options.includesSent, options.selects(letter) else { return true }
         // `not has(paid)` is true of every letter without a copy, also if its original has that field.
         let isUndecidable = letter.needsOriginal && options.filter.expressionUsesKeyOrValue
-        guard !isUndecidable, options.filter.matches(record, in: partition) else {
+        switch isUndecidable ? .mismatch : options.filter.judge(record, in: partition) {
+        case .match: break
+        case .unjudged(let unjudgedLetter):
+            unjudged.add(unjudgedLetter)
+            return true
+        case .mismatch:
             if letter.needsOriginal { unmatchedWithoutCopy += 1 }
             return true
         }

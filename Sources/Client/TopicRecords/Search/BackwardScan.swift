@@ -12,18 +12,18 @@ struct BackwardScan {
     struct Tally: Equatable {
         var records = 0
         var bytes = 0
-        var undecoded = 0
+        var unjudged = 0
 
         static func + (left: Tally, right: Tally) -> Tally {
             Tally(
                 records: left.records + right.records, bytes: left.bytes + right.bytes,
-                undecoded: left.undecoded + right.undecoded)
+                unjudged: left.unjudged + right.unjudged)
         }
 
         static func - (left: Tally, right: Tally) -> Tally {
             Tally(
                 records: left.records - right.records, bytes: left.bytes - right.bytes,
-                undecoded: left.undecoded - right.undecoded)
+                unjudged: left.unjudged - right.unjudged)
         }
     }
 
@@ -32,18 +32,25 @@ struct BackwardScan {
         let offsets: Range<Int64>
         private(set) var tally = Tally()
         fileprivate var firstTimestamp: Int64?
+        fileprivate var newestUnjudged: UnjudgedRecords.Record?
         /// Each match, with the sums up to and including it.
         fileprivate var matches: [(entry: RecordMerge.Entry, tally: Tally)] = []
 
         init(_ offsets: Range<Int64>) { self.offsets = offsets }
 
-        mutating func addRecord(timestamp: Int64, size: Int, isUndecoded: Bool) {
+        mutating func addRecord(timestamp: Int64, size: Int) {
             if firstTimestamp == nil { firstTimestamp = timestamp }
-            tally = tally + Tally(records: 1, bytes: size, undecoded: isUndecoded ? 1 : 0)
+            tally = tally + Tally(records: 1, bytes: size)
         }
 
         /// Notes that the last record matches.
         mutating func addMatch(_ entry: RecordMerge.Entry) { matches.append((entry, tally)) }
+
+        /// Notes that the last record could not be judged.
+        mutating func addUnjudged(_ record: UnjudgedRecords.Record) {
+            tally.unjudged += 1
+            newestUnjudged = record
+        }
     }
 
     /// How far a step has come.
@@ -53,6 +60,7 @@ struct BackwardScan {
         var rest = OffsetRanges()
         /// The sums over `scanned`.
         var tally = Tally()
+        var unjudged = UnjudgedRecords()
     }
 
     private struct Match {
@@ -70,6 +78,8 @@ struct BackwardScan {
         /// About how many bytes the window after the next one may have.
         var windowBytes: Int
         var tally = Tally()
+        /// A step covers the newest offsets, so it covers this record if it covers any that could not be judged.
+        var newestUnjudged: UnjudgedRecords.Record?
         /// The timestamp of the first record of the last window. The unread records are taken to be no newer.
         var timeReached = Int64.max
         /// The matches that are not chosen yet; the newest is the last.
@@ -137,6 +147,7 @@ struct BackwardScan {
         precondition(window.offsets.upperBound == source.unread.upperBound, "windows leave no gap")
         source.unread = source.unread.lowerBound..<window.offsets.lowerBound
         source.tally = source.tally + window.tally
+        source.newestUnjudged = source.newestUnjudged ?? window.newestUnjudged
         source.timeReached = window.firstTimestamp ?? source.timeReached
         // One more than can be chosen is kept, so that the next step begins there.
         let total = source.tally
@@ -200,7 +211,11 @@ struct BackwardScan {
             if source.unread.lowerBound < boundary {
                 progress.rest[source.partition] = source.unread.lowerBound..<boundary
             }
-            progress.tally = progress.tally + (next?.newer ?? source.tally)
+            let tally = next?.newer ?? source.tally
+            progress.tally = progress.tally + tally
+            if tally.unjudged > 0, let newest = source.newestUnjudged {
+                progress.unjudged.add(newest, count: tally.unjudged)
+            }
         }
         return progress
     }

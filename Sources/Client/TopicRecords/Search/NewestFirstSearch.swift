@@ -138,7 +138,7 @@ package final class NewestFirstSearch<Copy> {
         coverage.scanned = progress.scanned
         coverage.records = progress.tally.records
         coverage.bytes = progress.tally.bytes
-        coverage.undecoded = progress.tally.undecoded
+        coverage.unjudged = progress.unjudged
         coverage.deleted = deletedCount + Int64(chosenCount - records.count)
         coverage.missingFields = filter.missingFields
         completion(.success((records, coverage)))

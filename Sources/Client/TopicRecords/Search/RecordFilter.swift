@@ -1,7 +1,6 @@
 import MartletBytes
 import MartletFilterLanguage
 import MartletKafkaClientCore
-import MartletKafkaProtocol
 import MartletRecords
 import MartletRegistryProtocol
 import MartletSchemaRegistry
@@ -9,12 +8,41 @@ import MartletTextFormats
 
 /// Decides whether records meet some conditions. Keys and values are compared as bytes and, if they can be decoded, as JSON.
 package final class RecordFilter {
+    package enum Verdict {
+        case match
+        case mismatch
+        /// No condition rules the record out, and at least one could not be applied to it.
+        case unjudged(UnjudgedRecords.Record)
+    }
+
+    /// The result of one condition, or of several.
+    private enum Outcome {
+        case met
+        case unmet
+        case unknown(reason: String)
+
+        init(isMet: Bool) { self = isMet ? .met : .unmet }
+
+        /// As with CEL's `&&`, a condition that is not met decides, even if another is unknown.
+        @inline(__always)
+        mutating func require(_ other: @autoclosure () -> Outcome) {
+            switch self {
+            case .met: self = other()
+            case .unmet: break
+            case .unknown:
+                if case .unmet = other() { self = .unmet }
+            }
+        }
+    }
+
     /// .NET's writers put it before JSON.
     private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
     package let decoder: RecordDecoder
-    /// Values that might have the fields, but only begin like JSON, or are too large for the decoder.
-    package private(set) var malformedCount = 0
+    /// The records that `matches` could not judge.
+    package private(set) var unjudged = UnjudgedRecords()
+    /// Is called with the first of `unjudged`.
+    package var onFirstUnjudged: (UnjudgedRecords.Record) -> Void = { _ in }
     private let key: Needle?
     /// The key's bytes in the format of the topic's keys; nil without a format.
     private let encodedKey: Needle?
@@ -27,8 +55,6 @@ package final class RecordFilter {
     /// Those of `fields` whose path no record has had so far.
     private var unseenFields: [FieldCondition]
     private var hasComparedRecord = false
-    /// The first record for which the expression has reached its limit of work.
-    private var costlyRecord: (partition: TopicPartition, offset: Int64)?
 
     /// - Parameter limitsWork: whether an expression may take only a bounded time for each record, as it must in a broker.
     package init(
@@ -52,12 +78,7 @@ package final class RecordFilter {
 
     /// Why the filter can no longer decide. Whoever uses it has to stop, since a record that it has refused may match.
     package var failure: ClientError? {
-        if let failure = decoder.schemas?.failure { return ClientError(.disconnected, "\(failure)") }
-        guard let costlyRecord else { return nil }
-        return ClientError(
-            .broker(.invalidRequest),
-            "the filter takes too much work for offset \(costlyRecord.offset) of \(costlyRecord.partition): "
-                + "simplify it, or use 'martlet consume', which has no such limit")
+        decoder.schemas?.failure.map { ClientError(.disconnected, "\($0)") }
     }
 
     /// The fields of the conditions that none of the compared records has had. It is empty until one was compared.
@@ -67,8 +88,6 @@ package final class RecordFilter {
     }
 
     var expressionUsesKeyOrValue: Bool { evaluator?.usesKey == true || evaluator?.usesValue == true }
-
-    var undecodedCount: Int { malformedCount + (decoder.schemas?.mismatchCount ?? 0) }
 
     /// Whether the expression may have taken more than a few milliseconds for the last record.
     var wasCostly: Bool { evaluator?.wasCostly == true }
@@ -108,16 +127,38 @@ package final class RecordFilter {
         return try? encoder?.encode(text: key, as: .key)
     }
 
+    /// Returns whether a record matches, and counts it in `unjudged` if that is unknown.
+    ///
+    /// A caller that reports in steps, or that may read a record twice, uses `judge` and counts by itself.
     package func matches(_ record: ConsumedRecord, in partition: TopicPartition) -> Bool {
-        if let offsets, offsets[partition.partition]?.contains(record.offset) != true { return false }
+        switch judge(record, in: partition) {
+        case .match: return true
+        case .mismatch: return false
+        case .unjudged(let unjudgedRecord):
+            unjudged.add(unjudgedRecord)
+            if unjudged.count == 1 { onFirstUnjudged(unjudgedRecord) }
+            return false
+        }
+    }
+
+    package func judge(_ record: ConsumedRecord, in partition: TopicPartition) -> Verdict {
+        if let offsets, offsets[partition.partition]?.contains(record.offset) != true { return .mismatch }
         hasComparedRecord = true
         // These two see every record, so that `missingFields` does not depend on the other conditions.
-        let hasFields = fields.isEmpty || hasFields(record, in: partition)
-        if let evaluator, !satisfies(evaluator, record: record, in: partition) { return false }
-        guard hasFields, hasHeaders(record) else { return false }
-        if let key, !hasKey(key, record: record, in: partition) { return false }
-        if let text, !contains(text, record: record, in: partition) { return false }
-        return true
+        var outcome = fields.isEmpty ? Outcome.met : compareFields(of: record, in: partition)
+        if let evaluator {
+            let evaluated = evaluate(record, in: partition, by: evaluator)
+            outcome.require(evaluated)
+        }
+        outcome.require(Outcome(isMet: hasHeaders(record)))
+        if let key { outcome.require(compareKey(of: record, in: partition, with: key)) }
+        if let text { outcome.require(search(record, in: partition, for: text)) }
+        switch outcome {
+        case .met: return .match
+        case .unmet: return .mismatch
+        case .unknown(let reason):
+            return .unjudged(UnjudgedRecords.Record(partition: partition, offset: record.offset, reason: reason))
+        }
     }
 
     private func hasHeaders(_ record: ConsumedRecord) -> Bool {
@@ -126,51 +167,65 @@ package final class RecordFilter {
         }
     }
 
-    private func hasKey(_ key: Needle, record: ConsumedRecord, in partition: TopicPartition) -> Bool {
-        if !excludedKeys.isEmpty, let stored = record.key, excludedKeys.contains(Array(stored)) { return false }
-        if key.equals(record.key) { return true }
-        if decoder.formats.key != nil { return encodedKey?.equals(record.key) == true }
-        guard let json = decoder.decode(.key, of: record, in: partition)?.json else { return false }
-        return json.stringValue?.utf8.elementsEqual(key.bytes) == true || json == (try? JSON(key.bytes))
+    private func compareKey(of record: ConsumedRecord, in partition: TopicPartition, with key: Needle) -> Outcome {
+        if !excludedKeys.isEmpty, let stored = record.key, excludedKeys.contains(Array(stored)) { return .unmet }
+        if key.equals(record.key) { return .met }
+        if decoder.formats.key != nil { return Outcome(isMet: encodedKey?.equals(record.key) == true) }
+        switch decoder.read(.key, of: record, in: partition) {
+        case .stored: return .unmet
+        // Decoded keys are text, so a binary key can be equal only to the stored bytes.
+        case .undecodable(_, let reason): return key.bytes.contains(0) ? .unmet : .unknown(reason: reason)
+        case .decoded(let decoded):
+            let isSameString = decoded.json.stringValue?.utf8.elementsEqual(key.bytes) == true
+            return Outcome(isMet: isSameString || decoded.json == (try? JSON(key.bytes)))
+        }
     }
 
-    private func contains(_ text: Needle, record: ConsumedRecord, in partition: TopicPartition) -> Bool {
-        func occurs(in decoded: DecodedPart?) -> Bool {
-            decoded?.json.serialized.withUnsafeBytes { text.occurs(inTextOrJSON: $0) } ?? false
+    private func search(_ record: ConsumedRecord, in partition: TopicPartition, for text: Needle) -> Outcome {
+        func occurs(in part: ComparedPart) -> Bool {
+            guard case .decoded(let decoded) = part else { return false }
+            return decoded.json.serialized.withUnsafeBytes { text.occurs(inTextOrJSON: $0) }
         }
-        return text.occurs(inTextOrJSON: record.value) || text.occurs(inTextOrJSON: record.key)
+        let occursInBytes =
+            text.occurs(inTextOrJSON: record.value) || text.occurs(inTextOrJSON: record.key)
             || record.headers.count > 0
                 && record.headers.contains { text.occurs(in: $0.key) || text.occurs(inTextOrJSON: $0.value) }
-            || occurs(in: decoder.decode(.value, of: record, in: partition))
-            || occurs(in: decoder.decode(.key, of: record, in: partition))
+        if occursInBytes { return .met }
+        let value = decoder.read(.value, of: record, in: partition)
+        if occurs(in: value) { return .met }
+        let key = decoder.read(.key, of: record, in: partition)
+        if occurs(in: key) { return .met }
+        guard let reason = value.failure ?? key.failure else { return .unmet }
+        return .unknown(reason: reason)
     }
 
     // MARK: FIELD=VALUE
 
-    private func hasFields(_ record: ConsumedRecord, in partition: TopicPartition) -> Bool {
-        if let decoded = decoder.decode(.value, of: record, in: partition, withDefaults: true) {
-            return decoded.json.serialized.withUnsafeBytes(hasFields(json:))
+    private func compareFields(of record: ConsumedRecord, in partition: TopicPartition) -> Outcome {
+        switch decoder.read(.value, of: record, in: partition, forFilter: true) {
+        case .stored(let bytes): bytes.map(compareFields(json:)) ?? .unmet
+        case .decoded(let decoded) where decoded.json == .null: .unmet
+        case .decoded(let decoded): decoded.json.serialized.withUnsafeBytes(compareFields(json:))
+        case .undecodable(_, let reason): .unknown(reason: reason)
         }
-        return record.value.map(hasFields(json:)) ?? false
     }
 
-    private func hasFields(json value: UnsafeRawBufferPointer) -> Bool {
+    private func compareFields(json value: UnsafeRawBufferPointer) -> Outcome {
+        if let error = value.errorInJSONBrackets { return .unknown(reason: error.description) }
         let mayMatch = fields.allSatisfy { $0.mayBeMet(by: value) }
-        guard mayMatch || mayHaveUnseenField(json: value) else { return false }
+        guard mayMatch || mayHaveUnseenField(json: value) else { return .unmet }
         let text = UnsafeRawBufferPointer(rebasing: value.dropFirst(value.starts(with: Self.byteOrderMark) ? 3 : 0))
-        var isWellFormed = false
-        let isMatch =
-            text.count <= decoder.schemas?.maximumBytes ?? .max
-            && TokenizedJSON.test(text) { json in
-                isWellFormed = true
-                unseenFields.removeAll { $0.isPresent(in: json) }
-                return mayMatch && fields.allSatisfy { $0.isMet(by: json) }
-            }
-        if mayMatch, !isWellFormed, let first = text.first(where: { $0 > UInt8(ascii: " ") }), "{[".utf8.contains(first)
-        {
-            malformedCount += 1
+        guard text.count <= decoder.schemas?.maximumBytes ?? .max else {
+            return mayMatch ? .unknown(reason: "the value is too large to decode") : .unmet
         }
-        return isMatch
+        var isWellFormed = false
+        let isMatch = TokenizedJSON.test(text) { json in
+            isWellFormed = true
+            unseenFields.removeAll { $0.isPresent(in: json) }
+            return mayMatch && fields.allSatisfy { $0.isMet(by: json) }
+        }
+        if mayMatch, !isWellFormed { return .unknown(reason: EvaluationError.malformedJSON.description) }
+        return Outcome(isMet: isMatch)
     }
 
     private func mayHaveUnseenField(json value: UnsafeRawBufferPointer) -> Bool {
@@ -179,10 +234,16 @@ package final class RecordFilter {
 
     // MARK: Expressions
 
-    private func satisfies(_ evaluator: FilterEvaluator, record: ConsumedRecord, in partition: TopicPartition) -> Bool {
-        guard costlyRecord == nil else { return false }
-        let verdict = withPart(.key, of: record, in: partition, decodes: evaluator.usesKey) { key in
-            withPart(.value, of: record, in: partition, decodes: evaluator.usesValue) { value in
+    private func evaluate(_ record: ConsumedRecord, in partition: TopicPartition, by evaluator: FilterEvaluator)
+        -> Outcome
+    {
+        let key =
+            evaluator.usesKey ? decoder.read(.key, of: record, in: partition, forFilter: true) : .stored(record.key)
+        let value =
+            evaluator.usesValue
+            ? decoder.read(.value, of: record, in: partition, forFilter: true) : .stored(record.value)
+        let verdict = lend(key, as: .key, of: record, in: partition) { key in
+            lend(value, as: .value, of: record, in: partition) { value in
                 evaluator.evaluate(
                     FilterInput(
                         partition: partition.partition, offset: record.offset, timestamp: record.timestamp, key: key,
@@ -190,28 +251,35 @@ package final class RecordFilter {
             }
         }
         switch verdict {
-        case .match: return true
-        case .mismatch: break
-        case .malformed: malformedCount += 1
-        case .tooCostly: costlyRecord = (partition, record.offset)
+        case .match: return .met
+        case .mismatch: return .unmet
+        case .error(let error):
+            let decodingFailure = error == .undecodable ? value.failure ?? key.failure : nil
+            return .unknown(reason: decodingFailure ?? error.description)
         }
-        return false
     }
 
-    /// Lends the key or the value to `body`, as JSON if it can be decoded.
+    /// Lends the key or the value to `body`, as JSON if it was decoded.
     @inline(__always)
-    private func withPart(
-        _ part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition, decodes: Bool,
-        body: (FilterInput.Part) -> FilterEvaluator.Verdict
+    private func lend(
+        _ content: ComparedPart, as part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition,
+        to body: (FilterInput.Part) -> FilterEvaluator.Verdict
     ) -> FilterEvaluator.Verdict {
-        guard decodes, let decoded = decoder.decode(part, of: record, in: partition, withDefaults: true) else {
-            return body(FilterInput.Part(stored: part == .key ? record.key : record.value))
-        }
-        return decoded.json.serialized.withUnsafeBytes { json in
-            guard evaluator?.testsPresence == true, case .schema(_, message: .some) = decoded.encoding,
-                let setFields = decoder.decode(part, of: record, in: partition)
-            else { return body(.decoded(json)) }
-            return setFields.json.serialized.withUnsafeBytes { body(.message(withDefaults: json, withoutDefaults: $0)) }
+        switch content {
+        case .stored(let bytes): return body(FilterInput.Part(stored: bytes))
+        case .undecodable(let bytes, _): return body(.undecodable(bytes))
+        case .decoded(let decoded):
+            return decoded.json.serialized.withUnsafeBytes { json in
+                guard evaluator?.testsPresence == true, case .schema(_, message: .some) = decoded.encoding else {
+                    return body(.decoded(json))
+                }
+                guard let setFields = decoder.decode(part, of: record, in: partition) else {
+                    return .error(.undecodable)
+                }
+                return setFields.json.serialized.withUnsafeBytes {
+                    body(.message(withDefaults: json, withoutDefaults: $0))
+                }
+            }
         }
     }
 }

@@ -16,8 +16,7 @@ package final class RecordSearch {
         package internal(set) var bytes = 0
         /// Offsets that were deleted before the search reached them.
         package internal(set) var deleted: Int64 = 0
-        /// Records that do not fit their schema or are malformed JSON, so that their fields could not be compared.
-        package internal(set) var undecoded = 0
+        package internal(set) var unjudged = UnjudgedRecords()
         /// The fields of the filter that no record has had, in this step or in an earlier one with the same filter.
         package internal(set) var missingFields: [String] = []
         /// What is left for the next steps.
@@ -67,13 +66,15 @@ package final class RecordSearch {
     ) -> Bool {
         let checksTime = filter.isWorthReadingClock(before: record, comparedCount: coverage.records)
         if checksTime, MonotonicTime.current() > deadline { return false }
-        let undecoded = filter.undecodedCount
-        let isMatch = filter.matches(record, in: partition)
-        let isUndecoded = filter.undecodedCount != undecoded
-        guard !isMatch || accept(record, partition) else { return false }
+        switch filter.judge(record, in: partition) {
+        case .match:
+            let isAccepted = accept(record, partition)
+            guard isAccepted else { return false }
+        case .mismatch: break
+        case .unjudged(let unjudged): coverage.unjudged.add(unjudged)
+        }
         coverage.records += 1
         coverage.bytes += record.size
-        if isUndecoded { coverage.undecoded += 1 }
         return true
     }
 
@@ -113,7 +114,8 @@ extension RecordSearch.Coverage: JSONRepresentable {
         JSON(members: [
             "scanned": .ranges(scanned), "records": .integer(records), "bytes": .integer(bytes),
             "remaining": .integer(rest.count),
-            "deleted": .integer(deleted), "undecoded": .integer(undecoded), "missingFields": .strings(missingFields),
+            "deleted": .integer(deleted), "unjudged": unjudged.json, "undecoded": .integer(unjudged.count),
+            "missingFields": .strings(missingFields),
             "unavailable": .array(rest.unavailable.map { .integer($0) }), "heldBack": .ranges(rest.heldBack),
         ])
     }

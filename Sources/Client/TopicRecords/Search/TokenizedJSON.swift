@@ -23,9 +23,7 @@ extension Needle {
     /// Also finds what JSON has escaped, such as `é` in `"caf\u00e9"`.
     func occurs(inTextOrJSON text: UnsafeRawBufferPointer?) -> Bool {
         if occurs(in: text) { return true }
-        guard let text, text.hasBackslash else { return false }
-        return TokenizedJSON.test(text) { json in
-            json.tokens.indices.contains { json.tokens[$0].kind == .string && occurs(in: json.text(at: $0)) }
-        }
+        guard let unescaped = text?.withoutJSONEscapes else { return false }
+        return unescaped.withUnsafeBytes { occurs(in: $0) }
     }
 }

@@ -55,11 +55,12 @@ final class WindowReader {
         // A selection has one topic.
         if current?.partition.partition != partition.partition { switchWindow(to: partition) }
         comparedCount += 1
-        let undecodedBefore = filter.undecodedCount
-        let isMatch = filter.matches(record, in: partition)
-        current?.window.addRecord(
-            timestamp: record.timestamp, size: record.size, isUndecoded: filter.undecodedCount != undecodedBefore)
-        if isMatch { current?.window.addMatch(RecordMerge.Entry(record, in: partition)) }
+        current?.window.addRecord(timestamp: record.timestamp, size: record.size)
+        switch filter.judge(record, in: partition) {
+        case .match: current?.window.addMatch(RecordMerge.Entry(record, in: partition))
+        case .mismatch: break
+        case .unjudged(let unjudged): current?.window.addUnjudged(unjudged)
+        }
         return true
     }
 

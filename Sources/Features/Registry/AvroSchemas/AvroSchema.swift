@@ -68,12 +68,17 @@ public struct AvroSchema: ParsedSchema {
 
     /// - Throws: if the payload is not a value of this schema.
     public func decode(_ payload: UnsafeRawBufferPointer, messageIndexes: [Int]) throws(PayloadError) -> JSON {
-        try decode(payload, within: .max)
+        try decode(payload, within: .max, namingBranches: true)
     }
 
-    /// - Parameter steps: each makes at most one value, or 32 bytes of a name.
-    package func decode(_ payload: UnsafeRawBufferPointer, within steps: Int) throws(PayloadError) -> JSON {
+    /// - Parameters:
+    ///   - steps: each makes at most one value, or 32 bytes of a name.
+    ///   - namingBranches: false if no value of a union is to be wrapped. `encode` may then choose other branches.
+    package func decode(_ payload: UnsafeRawBufferPointer, within steps: Int, namingBranches: Bool) throws(PayloadError)
+        -> JSON
+    {
         var decoder = PayloadDecoder(graph, payload: payload, steps: steps)
+        decoder.namesBranches = namingBranches
         do { return try decoder.decode() } catch { throw error.located(in: graph) }
     }
 

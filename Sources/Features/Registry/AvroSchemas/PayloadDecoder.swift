@@ -2,6 +2,8 @@ import MartletTextFormats
 
 /// Turns a payload into readable JSON.
 struct PayloadDecoder {
+    /// Whether a union's value is wrapped in the name of its branch, if the encoder would choose another one.
+    var namesBranches: Bool
     private let graph: TypeGraph
     private let notation: Notation
     private var reader: BinaryReader
@@ -9,6 +11,7 @@ struct PayloadDecoder {
 
     init(_ graph: TypeGraph, payload: UnsafeRawBufferPointer, steps: Int, _ notation: Notation = .readable) {
         (self.graph, self.notation) = (graph, notation)
+        namesBranches = notation != .codable
         reader = BinaryReader(payload)
         budget = Budget(extra: 8 * payload.count, atMost: steps)
     }
@@ -92,7 +95,7 @@ struct PayloadDecoder {
     private mutating func branch(of union: Union, depth: Int) throws(ValueError) -> JSON {
         let index = try reader.index(below: union.branches.count, of: "branches")
         let value = try value(union.branches[index], depth: depth)
-        if notation == .codable { return value }
+        guard namesBranches else { return value }
         let choice = try BranchChooser(graph: graph, union: union, notation: .readable).choose(for: value, &budget)
         if let choice, choice.index == index, choice.unwrapped == nil { return value }
         let name = graph[union.branches[index]].name.description

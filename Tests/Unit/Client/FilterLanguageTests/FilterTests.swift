@@ -42,9 +42,7 @@ final class SampleRecord {
 
     func verdict(of filter: String, limitsWork: Bool = true) throws -> FilterEvaluator.Verdict {
         let evaluator = FilterEvaluator(try FilterExpression(filter, nowMs: Self.nowMs), limitsWork: limitsWork)
-        let verdict = evaluator.evaluate(input)
-        #expect((verdict == .match) == (evaluator.evaluateWithoutPrefilter(input) == .match), "\(filter)")
-        return verdict
+        return evaluator.evaluate(input)
     }
 }
 
@@ -102,12 +100,40 @@ final class SampleRecord {
 
     @Test(arguments: [
         "total > 512.5", "status == 'failed'", "missing == 1", "missing != 1", "!(missing == 1)", "not missing",
-        "status > 5", "!(status > 5)", "total", "tags[2] == 'x'", "tags[-1] == 'gift'", "items.sku == 'A7'",
-        "items.exists(i, i.sku == 'A7' && i.count == 0)", "items.all(i, i.parts[0] == 1)", "tags.contains('gif')",
-        "has(missing)", "headers.source == 'app'", "total / 0 > 1", "id % 0 == 0", "id * id * id > 0", "int(1e40) > 0",
-        "tags == tags", "timestamp(status) > 0", "total.matches('5')", "status in []",
+        "tags[2] == 'x'", "items.exists(i, i.sku == 'A7' && i.count == 0)", "items.all(i, i.parts[0] == 1)",
+        "tags.contains('gif')", "has(missing)", "headers.source == 'app'", "status in []", "missing not in []",
+        "note > 1", "note.a == 1", "status > 5 && paid",
     ])
     func doesNotMatch(filter: String) throws { #expect(try order.verdict(of: filter) == .mismatch) }
+
+    @Test(arguments: [
+        ("status > 5", "'>' does not apply to a string and a number"), ("total", "a number is not a condition"),
+        ("tags[-1] == 'gift'", "begin at 0"), ("items.sku == 'A7'", "an array has no fields"),
+        ("total / 0 > 1", "by zero"), ("id % 0 == 0", "by zero"), ("id * id * id > 0", "too large"),
+        ("int(1e40) > 0", "too large"), ("tags == tags", "an array and an array"), ("timestamp(status) > 0", "a time"),
+        ("total.matches('5')", "a number"), ("total.startsWith('nowhere in the value')", "a number"),
+        ("missing > 1 || status > 5", "'>'"), ("status == now", "a time"), ("id / 2 == 1", "fraction"),
+        ("has(status.a)", "a string has no fields"), ("key.a == 1", "not a JSON object"),
+        ("timestamp(timestampMs) < now", "milliseconds"),
+    ])
+    func reportsWhyItCannotJudge(filter: String, reason: String) throws {
+        for text in [filter, "not (\(filter))"] {
+            let verdict = try order.verdict(of: text)
+            let description = if case .error(let error) = verdict { error.description } else { "" }
+            #expect(description.contains(reason))
+        }
+    }
+
+    @Test(arguments: [
+        "value.contains('Müller 😀')", "valueAsText.contains('a/b')", "value.matches('M.ller')",
+        "value.upperAscii().contains('MüLLER')", "string(user).contains('Müller')", #"value.contains(r'\u00fc')"#,
+        #"key.endsWith('ü"')"#, "headers.user.contains('ü')", "!literal.contains('ü')",
+    ])
+    func findsTextThatJSONHasEscaped(filter: String) throws {
+        let value = #"{"user": ["M\u00fcller \ud83d\ude00", "a\/b"], "literal": "\"\\u00fc", "cut": "\ud83d\u00"#
+        let record = SampleRecord(key: #""\u00fc""#, value: value, headers: ["user": #"["\u00fc"]"#])
+        #expect(try record.verdict(of: filter) == .match)
+    }
 
     @Test(
         arguments: [
@@ -121,6 +147,11 @@ final class SampleRecord {
             (#"{"a": 18446744073709551615}"#, "a > 18446744073709551614 && string(a) == '18446744073709551615'"),
             (#"{"a": "89014103211118510721"}"#, "a != 89014103211118510720 && a % 2 == 1"),
             (#"{"a": "diſputed K"}"#, "a.matches('(?i)disputed k')"),
+            (#"{"a": 1234567890123456780}"#, "a / 10 == 123456789012345678 && a / 10 != 123456789012345679"),
+            (#"{"a": "2025-12-31T23:00:00.000Z"}"#, "a < now && now - a == duration('1h') && a in [now - 3600000]"),
+            (#"{"a": "2026-01-01T00:00:00Z", "b": "2026-01-01T00:00:00.000001Z"}"#, "a < b"),
+            (#"{"a": "-1.500s"}"#, "a < duration('0s') && duration(a) == -1500"),
+            (#"{"a": 1767225600, "b": {"7": 5.0}}"#, "timestamp(a) == now && string(b[7]) == '5'"),
         ] as [(String?, String)])
     func findsUnusualValues(value: String?, filter: String) throws {
         #expect(try SampleRecord(value: value).verdict(of: filter) == .match)
@@ -128,8 +159,8 @@ final class SampleRecord {
 
     @Test(arguments: [#"{"a": 12"#, #"{"b" 1, "a": 12}"#, #"{"a": 12x}"#, #"{"b": [, "a": 12"#])
     func reportsMalformedJSON(value: String) throws {
-        #expect(try SampleRecord(value: value).verdict(of: "a == 12") == .malformed)
-        #expect(try SampleRecord(value: value).verdict(of: "not has(a)") == .malformed)
+        #expect(try SampleRecord(value: value).verdict(of: "a == 12") == .error(.malformedJSON))
+        #expect(try SampleRecord(value: value).verdict(of: "not has(a)") == .error(.malformedJSON))
     }
 
     @Test(arguments: [("-5", "value < 0 && valueAsText == '-5'"), (#""a\"b""#, #"value == 'a"b' && size(value) == 3"#)])
@@ -137,7 +168,7 @@ final class SampleRecord {
         #expect(try SampleRecord(value: json, isDecoded: true).verdict(of: filter) == .match)
     }
 
-    /// The prefilter must let each of these through.
+    /// The search for a pattern's literals must let each of these through.
     @Test(arguments: [
         ("colou?r", "color"), ("ab*c", "ac"), ("ab{0,2}c", "ac"), ("ab+c", "abbc"), ("x(long text)?y", "xy"),
         ("long text|b", "b"), ("(a|b)c", "bc"), ("a|", "z"), ("[]|]x", "|x"), ("[[:alpha:]|]x", "ax"),
@@ -148,15 +179,9 @@ final class SampleRecord {
         #expect(try SampleRecord(value: text).verdict(of: "value.matches(r'\(pattern)')") == .match)
     }
 
-    @Test(arguments: [
-        "state == 'lost' && total > 5", "state.matches('^lo.*st$|gone')",
-        "items.exists(i, i.sku.lowerAscii() in ['x7'])",
-    ])
-    func rulesOutValuesWithoutReadingThem(filter: String) throws {
-        let expression = try FilterExpression(filter, nowMs: 0)
-        let value = Array(#"{"state": "paid", "total": 6}"#.utf8)
-        #expect(!value.withUnsafeBytes(Prefilter(expression.root).mayMatch))
-        withExtendedLifetime(expression) {}
+    @Test func aPatternIsNotCostlyForATextWithoutItsLiterals() throws {
+        let long = SampleRecord(value: String(repeating: "a", count: 200_000))
+        #expect(try long.verdict(of: "value.matches('^lost.*a{900}|gone')") == .mismatch)
     }
 
     @Test func namesTheFieldsThatNoRecordHad() throws {
@@ -172,14 +197,14 @@ final class SampleRecord {
     @Test func limitsTheWorkForOneRecord() throws {
         let record = SampleRecord(value: "[\((1...40).map(String.init).joined(separator: ","))]")
         let nested = "value.exists(a, value.exists(b, value.exists(c, a + b + c == 120)))"
-        #expect(try record.verdict(of: nested) == .tooCostly)
+        #expect(try record.verdict(of: nested) == .error(.tooCostly))
         #expect(try record.verdict(of: nested, limitsWork: false) == .match)
         let long = SampleRecord(value: String(repeating: "a", count: 200_000))
-        #expect(try long.verdict(of: "value.matches('a{900}')") == .tooCostly)
+        #expect(try long.verdict(of: "value.matches('a{900}')") == .error(.tooCostly))
         #expect(try long.verdict(of: "value.matches('(?i)^a.*a$')") == .match)
         #expect(try long.verdict(of: "value.matches('^a.{0,30}a')") == .match)
         let longNumber = String(repeating: "7", count: 400)
-        #expect(try record.verdict(of: "value.all(a, value.all(b, '\(longNumber)' > 1))") == .tooCostly)
+        #expect(try record.verdict(of: "value.all(a, value.all(b, '\(longNumber)' > 1))") == .error(.tooCostly))
     }
 }
 

@@ -27,6 +27,9 @@ import Testing
                 let scanned = log.filter { progress.scanned[$0.entry.partition]?.contains($0.entry.offset) == true }
                 #expect(progress.tally.records == scanned.count)
                 #expect(scanned.count(where: \.isMatch) == count)
+                let unjudgedRecords = scanned.compactMap(unjudged)
+                #expect(progress.unjudged.count == unjudgedRecords.count)
+                if let first = progress.unjudged.first { #expect(unjudgedRecords.contains(first)) }
                 delivered += scan.chosen.prefix(count)
                 comparedCount += progress.tally.records
                 rest = progress.rest
@@ -69,11 +72,18 @@ import Testing
         RecordMerge.Entry(partition: partition, offset: offset, timestamp: timestamp, size: 1 << 20)
     }
 
+    /// A third of the records that do not match cannot be judged.
+    private func unjudged(_ stored: Stored) -> UnjudgedRecords.Record? {
+        guard !stored.isMatch, stored.entry.offset.isMultiple(of: 3) else { return nil }
+        return UnjudgedRecords.Record(partition: stored.entry.partition, offset: stored.entry.offset, reason: "")
+    }
+
     private func read(_ ranges: OffsetRanges, from log: [Stored]) -> [TopicPartition: BackwardScan.Window] {
         var windows = ranges.mapValues(BackwardScan.Window.init)
         for (entry, isMatch) in log where ranges[entry.partition]?.contains(entry.offset) == true {
-            windows[entry.partition]?.addRecord(timestamp: entry.timestamp, size: entry.size, isUndecoded: false)
+            windows[entry.partition]?.addRecord(timestamp: entry.timestamp, size: entry.size)
             if isMatch { windows[entry.partition]?.addMatch(entry) }
+            if let record = unjudged((entry, isMatch)) { windows[entry.partition]?.addUnjudged(record) }
         }
         return windows
     }

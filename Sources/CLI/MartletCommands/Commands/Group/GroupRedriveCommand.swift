@@ -165,8 +165,10 @@ struct GroupRedriveCommand: ParsableCommand {
                     "group": .string(group), "count": .integer(total.sent), "looping": .integer(total.looping),
                     "gone": .strings(total.gone), "refused": total.json["refused"] ?? .null,
                     "otherReaders": .strings(otherReaders), "resolved": .integer(total.resolved),
-                    "inPlace": .bool(redrive.isInPlace),
+                    "inPlace": .bool(redrive.isInPlace), "withoutCopy": .integer(total.withoutCopy),
+                    "unjudged": total.unjudged.json,
                 ]))
+        total.unjudged.warn()
         if let failure = total.failure { session.report(failure) }
         if !execute, total.sent > 0 {
             let verb = redrive.isInPlace ? "changed" : "written"

@@ -127,8 +127,16 @@ struct ConsumeCommand: ParsableCommand {
         let filter =
             filters.isEmpty
             ? nil : try filters.filter(formats: binary.formats, registry: registry, connection: connection)
+        if !isBounded {
+            filter?.onFirstUnjudged = {
+                Terminal.current().warn("leaving out records that cannot be judged, the first at \($0)")
+            }
+        }
         // An interrupt is the usual end of a search that follows the topic.
-        defer { filter?.warnOfMissingFields() }
+        defer {
+            filter?.unjudged.warn()
+            filter?.warnOfMissingFields()
+        }
         try ClusterSession.run(connection, createsTopics: true) { session in
             var output = format.output(decoder: RecordDecoder(schemas: decoder, formats: binary.formats), session)
             output.filter = filter
@@ -150,11 +158,6 @@ struct ConsumeCommand: ParsableCommand {
                     session: session, configuration: membership, untilEnd: untilEnd, limit: count, output: output
                 ).start()
             }
-        }
-        if let count = filter?.malformedCount, count > 0 {
-            Terminal.current().warn(
-                "\(filters.fields.isEmpty ? "--filter" : "--where") skipped \(counted(count, "value")) of malformed JSON; "
-                    + "--grep looks into those")
         }
         if let failure = decoder?.failure ?? filter?.decoder.schemas?.failure { throw failure }
     }

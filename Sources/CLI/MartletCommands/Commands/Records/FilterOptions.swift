@@ -59,6 +59,13 @@ extension RecordFilter {
     }
 }
 
+extension UnjudgedRecords {
+    /// Warns of these records, if there are any.
+    func warn() {
+        if let warning { Terminal.current().warn(warning) }
+    }
+}
+
 struct FilterArgument: ExpressibleByArgument {
     let parsed: FilterExpression
     let argumentText: String

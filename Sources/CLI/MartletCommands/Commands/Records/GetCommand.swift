@@ -56,9 +56,13 @@ struct GetCommand: ParsableCommand {
                 return (output.text(of: record, partition), record.value == nil ? place : nil)
             }
             let lookup = KeyLookup(key: Array(key.utf8), decoder: keyDecoder, client: session.client)
+            let finish = session.orFail { (found: Found?) in
+                lookup.unjudged.warn()
+                show(found, session)
+            }
             session.findPartitions(of: [topic], numbers: partition) {
                 ReadingBounds.lookUp($0, from: .beginning, until: .latest, isolationLevel: .readCommitted, session) {
-                    lookup.find(in: $0.ranges, copy: copy, completion: session.orFail { show($0, session) })
+                    lookup.find(in: $0.ranges, copy: copy, completion: finish)
                 }
             }
         }

@@ -95,17 +95,17 @@ struct ReplayCommand: ParsableCommand {
                 [
                     "source": .string(source), "target": .string(target), "records": .integer(outcome.matches),
                     "scanned": .integer(outcome.scanned), "deleted": .integer(outcome.deleted),
-                    "undecoded": .integer(outcome.undecoded),
+                    "unjudged": outcome.unjudged.json, "undecoded": .integer(outcome.unjudged.count),
                 ]))
         let gaps = [
             ("offsets that were deleted before they were read", Int(outcome.deleted)),
-            ("records that could not be decoded, and were compared as bytes", outcome.undecoded),
             (
                 "records of --record that are missing or do not match",
                 isComplete ? offsets.values.sum(\.count) - outcome.matches : 0
             ),
         ]
         session.warn(gaps.filter { $1 > 0 }.map { "\($0): \(grouped($1))" })
+        outcome.unjudged.warn()
         if execute {
             for (partition, range) in outcome.rest.sorted(by: { $0.key < $1.key }) {
                 session.terminal.writeError(

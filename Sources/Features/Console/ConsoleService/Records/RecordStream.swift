@@ -40,6 +40,10 @@ final class RecordStream {
     private var page = RecordStream.emptyPage
     /// Offsets that the earlier readers found deleted, less those that the client was told of.
     private var deletedCount: Int64 = 0
+    /// The records that the filter could not judge since the last event.
+    private var unjudged = UnjudgedRecords()
+    /// The filter's missing fields, as the client knows them.
+    private var reportedMissingFields: [String] = []
     /// The size of the records that the filter has seen since the last event.
     private var comparedBytes = 0
     private var decodingTime = DecodingTime()
@@ -137,11 +141,11 @@ final class RecordStream {
             return false
         }
         comparedBytes += record.size
-        let text = decodingTime.measure { [query] in
-            query.filter.matches(record, in: partition) ? query.json(record, in: partition) : nil
-        }
-        // Both of those calls decode, and may have set `awaitsSchema`.
-        guard let text else { return !awaitsSchema }
+        // Both `judge` and `json` decode, and may set `awaitsSchema`. The record is then read again.
+        let verdict = decodingTime.measure { [query] in query.filter.judge(record, in: partition) }
+        if case .unjudged(let unjudgedRecord) = verdict, !awaitsSchema { unjudged.add(unjudgedRecord) }
+        guard case .match = verdict else { return !awaitsSchema }
+        let text = decodingTime.measure { [query] in query.json(record, in: partition) }
         if page.records.isEmpty { loop.perform(sendEvent) }
         guard !awaitsSchema else { return false }
         return page.append(text)
@@ -166,7 +170,7 @@ final class RecordStream {
         if let topic = call.client.metadata.topics[position.topic], topic.id != position.topicID {
             return end(topicDeleted)
         }
-        if let failure = query.schemas.failure ?? query.filter.failure { return end(Problem(failure)) }
+        if let failure = query.schemas.failure { return end(Problem(failure)) }
         let deleted = deletedCount + (reader?.deletedCount ?? 0)
         switch body.write(event(deleted: deleted)) {
         case .closed: end(nil)
@@ -174,6 +178,8 @@ final class RecordStream {
         case .accepted:
             page = Self.emptyPage
             deletedCount -= deleted
+            unjudged = UnjudgedRecords()
+            reportedMissingFields = query.filter.missingFields
             comparedBytes = 0
             decodingTime = DecodingTime()
             if reader == nil, !awaitsSchema { startReader() }
@@ -197,16 +203,26 @@ final class RecordStream {
             isolationLevel: query.isolationLevel, fetchBytes: 128 << 10, visit: visit, completion: readerEnded)
     }
 
-    /// Returns the page as an event `records`, after an event `gap` if offsets were deleted before they were read.
+    /// Returns the page as an event `records`, after an event `gap` if there is one.
     private func event(deleted: Int64) -> [UInt8] {
         var reached = position
         reached.ranges = reader?.rest ?? position.ranges
         reached.leaderEpochs = reader?.leaderEpochs ?? position.leaderEpochs
-        let gap = deleted > 0 ? "event: gap\ndata: {\"deleted\":\(deleted)}\n\n" : ""
+        let gap = gapEvent(deleted: deleted)
         var text = Array("\(gap)event: records\nid: \(Base64.encode(url: reached.encoded))\ndata: [".utf8)
         text.appendList(page.records) { $0 += $1 }
         text += "]\n\n".utf8
         return text
+    }
+
+    /// Returns an event that says what the stream has left out. It is empty if there is nothing new to say.
+    private func gapEvent(deleted: Int64) -> String {
+        let missingFields = query.filter.missingFields
+        guard deleted > 0 || unjudged.count > 0 || missingFields != reportedMissingFields else { return "" }
+        let data = JSON(members: [
+            "deleted": .integer(deleted), "unjudged": unjudged.json, "missingFields": .strings(missingFields),
+        ])
+        return "event: gap\ndata: \(data)\n\n"
     }
 
     private func end(_ problem: Problem?) {

@@ -6,6 +6,7 @@ import { h } from "../dom.js";
 import * as format from "../format.js";
 import { checkbox, field, input, row } from "../forms.js";
 import { offer } from "../permissions.js";
+import { missingFields, Unjudged } from "../records/coverage.js";
 import { address } from "../router.js";
 import { actions, column, numeric, prose, shortTable } from "../table.js";
 import { badge, button, muted, notice, right, section, stats } from "../widgets.js";
@@ -146,6 +147,8 @@ export function redriveChange(group) {
         notice("info", `${format.count(plan.count, "record")} will be sent back${plan.inPlace ? ", in place" : ""}.`),
         plan.resolved > 0 && notice("info", `Left out, because they no longer block their keys: ${format.count(plan.resolved, "record")}`),
         plan.withoutCopy > 0 && notice("warn", `Left out, because the filters cannot see a record without a copy: ${format.count(plan.withoutCopy, "record")}`),
+        plan.unjudged.notice(),
+        missingFields(plan.missingFields),
         plan.readers.length > 0 && notice("warn", `These groups get them too: ${plan.readers.join(", ")}`),
         ...plan.warnings.map(warning => notice("warn", warning)),
         plan.refused.length > 0 && notice("warn", refusals(plan.refused)),
@@ -155,8 +158,8 @@ export function redriveChange(group) {
     },
     async run(request, { signal, show, plan }) {
       const force = plan.readers.length > 0 || plan.warnings.length > 0;
-      const { count, refused } = await steps(cursor => api.post(route, { ...request, cursor, force }), signal, show);
-      const sent = `Sent ${format.count(count, "record")} back.`;
+      const { count, refused, unjudged } = await steps(cursor => api.post(route, { ...request, cursor, force }), signal, show);
+      const sent = `Sent ${format.count(count, "record")} back. ${unjudged.text}`.trim();
       return refused.length > 0 ? `${sent} ${refusals(refused)}` : sent;
     },
   };
@@ -167,12 +170,14 @@ function refusals(refused) {
 }
 
 async function steps(step, signal, show) {
-  const total = { count: 0, looping: 0, resolved: 0, withoutCopy: 0, gone: [], refused: [], warnings: [], readers: [] };
+  const total = { count: 0, looping: 0, resolved: 0, withoutCopy: 0, unjudged: new Unjudged(), gone: [], refused: [], warnings: [], readers: [] };
   for await (const page of api.pages(step)) {
     total.count += page.count;
     total.looping += page.looping;
     total.resolved += page.resolved;
     total.withoutCopy += page.withoutCopy;
+    total.unjudged.add(page.unjudged);
+    total.missingFields = (total.missingFields ?? page.missingFields).filter(name => page.missingFields.includes(name));
     total.inPlace = page.inPlace;
     total.gone.push(...page.gone);
     total.refused.push(...page.refused);

@@ -20,9 +20,40 @@ export function heldBack(ranges = []) {
     ` holds back up to ${format.count(count, "record")}: ${format.some(starts)}. Tick “Uncommitted” under “Filters” to include them.`);
 }
 
+/** `names` are the fields of the conditions that no record has had. */
+export function missingFields(names = []) {
+  if (names.length === 0) return null;
+  return notice("warn", `No record had the ${names.length > 1 ? "fields" : "field"} ${format.some(names, 10)}.`);
+}
+
+/** The records that the conditions could not judge, summed over several responses. */
+export class Unjudged {
+  #count = 0;
+  #first;
+
+  /** Takes `unjudged` of a response. */
+  add({ count = 0, first } = {}) {
+    this.#count += count;
+    this.#first ??= first;
+  }
+
+  /** Is empty if there are none. */
+  get text() {
+    if (!this.#first) return "";
+    const { topic, partition, offset, reason } = this.#first;
+    return `Left out ${format.count(this.#count, "record")} that could not be judged. `
+      + `The first is at offset ${offset} of ${topic}-${partition}: ${reason}.`;
+  }
+
+  notice() {
+    return this.#count > 0 && notice("warn", this.text);
+  }
+}
+
 /** What the responses of a search or a replay have covered together. */
 export class Coverage {
-  #sums = { records: 0, bytes: 0, deleted: 0, undecoded: 0 };
+  #sums = { records: 0, bytes: 0, deleted: 0 };
+  #unjudged = new Unjudged();
   #ranges = new Map();
   #unavailable = new Set();
   #offsets = 0;
@@ -33,6 +64,7 @@ export class Coverage {
 
   add(coverage) {
     for (const name in this.#sums) this.#sums[name] += coverage[name];
+    this.#unjudged.add(coverage.unjudged);
     for (const partition of coverage.unavailable) this.#unavailable.add(partition);
     for (const { partition, from, to } of coverage.scanned) {
       // A search grows each range upwards or downwards, by its order.
@@ -68,19 +100,14 @@ export class Coverage {
     ];
   }
 
-  missingFields() {
-    const names = this.#missingFields ?? [];
-    if (names.length === 0) return null;
-    return notice("warn", `No record had the ${names.length > 1 ? "fields" : "field"} ${format.some(names, 10)}.`);
-  }
-
   gaps() {
-    const { deleted, undecoded } = this.#sums;
+    const { deleted } = this.#sums;
     return [
       leaderless([...this.#unavailable]),
       heldBack(this.#heldBack),
       deleted > 0 && notice("warn", `Deleted before the search reached them: ${format.count(deleted, "record")}.`),
-      undecoded > 0 && notice("warn", `Not decoded, and compared as bytes only: ${format.count(undecoded, "record")}.`),
+      this.#unjudged.notice(),
+      missingFields(this.#missingFields),
     ];
   }
 }

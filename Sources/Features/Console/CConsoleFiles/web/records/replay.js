@@ -6,7 +6,7 @@ import * as format from "../format.js";
 import { topicField } from "../forms.js";
 import { column, table } from "../table.js";
 import { notice, right } from "../widgets.js";
-import { Coverage } from "./coverage.js";
+import { Coverage, Unjudged } from "./coverage.js";
 import { excerpt } from "./values.js";
 
 const SAMPLE_SIZE = 5;
@@ -48,7 +48,6 @@ async function preview(route, request, { signal, show }) {
   }
   show(
     notice("info", `${format.count(plan.count, "record")} will be written to ${request.target}.`), coverage.gaps(),
-    plan.count === 0 && coverage.missingFields(),
     sample.length > 0 && table("first records", SAMPLE, sample));
   return plan.count > 0 && plan;
 }
@@ -56,6 +55,7 @@ async function preview(route, request, { signal, show }) {
 /** A request under way is neither canceled nor repeated: either would leave it unknown what was written. */
 async function copy(route, request, { signal, show, plan }) {
   let copied = 0;
+  const unjudged = new Unjudged();
   const tally = () => `${format.number(copied)} of ${format.count(plan.count, "record")}`;
   const report = () => show(h("div.status", h("progress", { "aria-label": "Progress", value: copied, max: plan.count }), tally()));
   const askBeforeLeaving = event => event.preventDefault();
@@ -64,10 +64,11 @@ async function copy(route, request, { signal, show, plan }) {
     report();
     for await (const page of api.pages(cursor => api.post(route, { ...request, cursor }), plan.start)) {
       copied += page.count;
-      if (signal.aborted && page.cursor) return `Stopped the replay after ${tally()}.`;
+      unjudged.add(page.coverage.unjudged);
+      if (signal.aborted && page.cursor) return `Stopped the replay after ${tally()}. ${unjudged.text}`.trim();
       report();
     }
-    return `Replayed ${tally()} into ${request.target}.`;
+    return `Replayed ${tally()} into ${request.target}. ${unjudged.text}`.trim();
   } catch (error) {
     show(notice("warn", `Stopped after ${tally()}; more may have been written. Another replay starts over, and writes them again.`));
     throw error;

@@ -61,7 +61,7 @@ export function search(list, order) {
       list.total > 1 && muted(`${order} first`),
       cursor !== null && coverage.progress(),
       action);
-    patch(list.notes, error && list.failure(error), coverage.statement(command), list.total === 0 && coverage.missingFields());
+    patch(list.notes, error && list.failure(error), coverage.statement(command));
   }
 
   async function proceed() {

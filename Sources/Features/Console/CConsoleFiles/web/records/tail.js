@@ -3,7 +3,7 @@ import { patch } from "../dom.js";
 import { count } from "../format.js";
 import { Poll, sleep } from "../poll.js";
 import { badge, button, empty, muted, notice } from "../widgets.js";
-import { heldBack } from "./coverage.js";
+import { heldBack, missingFields, Unjudged } from "./coverage.js";
 import { MAXIMUM_ROWS } from "./list.js";
 
 const DRAW_INTERVAL = 250;
@@ -13,10 +13,11 @@ const TONES = { Live: "good", Reconnecting: "warn" };
 /** Follows a topic. A browser has six connections for all its tabs, so a hidden tab gives up its own, and resumes later. */
 export function tail(list) {
   const { topic, query: { until, ...query } } = list;
-  let connection, lastId, timer, state, lastError, heldRanges;
+  let connection, lastId, timer, state, lastError, heldRanges, missingNames;
   let isPaused = false;
   let deleted = 0;
   let pending = [];
+  const unjudged = new Unjudged();
 
   function draw() {
     clearTimeout(timer);
@@ -31,14 +32,18 @@ export function tail(list) {
   function enter(next, error) {
     state = next;
     lastError = error;
-    patch(list.notes, error && list.failure(error), heldBack(heldRanges),
+    patch(list.notes, error && list.failure(error), heldBack(heldRanges), unjudged.notice(), missingFields(missingNames),
       deleted > 0 && notice("warn", `Deleted before they could be shown: ${count(deleted, "record")}.`));
     draw();
   }
 
   function receive({ type, id, data }) {
     lastId = id ?? lastId;
-    if (type === "gap") deleted += data.deleted;
+    if (type === "gap") {
+      deleted += data.deleted;
+      unjudged.add(data.unjudged);
+      missingNames = data.missingFields;
+    }
     if (type === "records") {
       list.total += data.length;
       pending = pending.concat(data).slice(-MAXIMUM_ROWS);
@@ -57,6 +62,8 @@ export function tail(list) {
       });
     }
     while (!signal.aborted) {
+      // Each stream begins without missing fields, and reports only changes.
+      missingNames = [];
       try {
         for await (const event of api.events(api.path`/topics/${topic}/stream`, query, lastId, signal)) {
           signal.throwIfAborted();
