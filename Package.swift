@@ -583,14 +583,14 @@ let cliTargets: [Target] = [
             "PlainText", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaRegistry", "TextFormats",
             "TopicRecords",
         ]),
-    library("CLI/KafkaToolSyntax", ["Records"]),
+    library("CLI/KafkaToolSyntax", ["PlainText", "Records", "RegularExpressions", "TextFormats"]),
     library(
         "CLI/KafkaTools",
         [
             "AdminCore", "ArgumentParsing", "Authorization", "Bytes", "CommandSession", "KafkaClientCore",
-            "KafkaMessages", "KafkaProtocol", "KafkaToolSyntax", "Metadata", "Mirroring", "PlainText", "RecordStreams",
-            "Records", "RegularExpressions", "Runtime", "SASL", "ServerAdmin", "ServerEnvironment", "TextFormats",
-            "TopicRecords",
+            "KafkaMessages", "KafkaProtocol", "KafkaToolSyntax", "MartletLogging", "Metadata", "Mirroring",
+            "PlainText", "RecordStreams", "Records", "RegularExpressions", "Runtime", "SASL", "ServerAdmin",
+            "ServerEnvironment", "TextFormats", "TopicRecords",
         ]),
     library(
         "CLI/OfflineTools",

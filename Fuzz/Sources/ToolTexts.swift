@@ -12,6 +12,11 @@ enum ToolTexts {
 
     static func run(_ input: inout FuzzInput) {
         let words = input.rest.split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
+        if let word = words.last {
+            _ = JavaTime.milliseconds(word)
+            _ = JavaTime.duration(word)
+            _ = try? ReplicaAssignment.replicas(in: word)
+        }
         guard let arguments = try? ToolArguments(words, options: options) else { return }
         if let entries = try? arguments.value("add-config").map(ConfigList.entries) {
             for value in entries.values { _ = try? ConfigList.credential(in: value) }

@@ -161,7 +161,7 @@ def test_an_init_container_manages_topics_with_kafkas_commands(network):
     call("kafka-topics --alter --topic a --partitions 3")
     assert call("kafka-topics --list --exclude-internal") == "a"
     described = call("kafka-topics --describe --topic a")
-    assert "3 partitions" in described and "compact" in described
+    assert "PartitionCount: 3" in described and "cleanup.policy=compact" in described
     call("kafka-topics --delete --topic a")
     call("kafka-topics --describe --topic a", status=1)
     assert "kafka:9092" in call("kafka-broker-api-versions")
@@ -173,8 +173,5 @@ def test_an_init_container_manages_topics_with_kafkas_commands(network):
     assert call("/opt/bitnami/kafka/bin/kafka-consumer-groups.sh --list") == "g"
     assert call("kafka-configs.sh --describe --topic b") == "Dynamic configs for topic b are:"
     assert "SecurityDisabledException" in call("kafka-acls --list", status=1)
-    for command in [
-        "kafka-topics --describe --unavailable-partitions",
-        "kafka-topics --list --delete",
-    ]:
-        assert "is not supported" in call(command, status=2)
+    assert call("/opt/kafka/bin/kafka-topics --describe --unavailable-partitions") == ""
+    assert "exactly one of" in call("kafka-topics --list --delete", status=1)

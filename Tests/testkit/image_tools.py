@@ -2,7 +2,15 @@
 
 from testkit.paths import BINARY
 
-TOOLS = ["kafka-console-producer", "kafka-console-consumer", "kafka-configs", "kafka-acls", "kafka-consumer-groups"]
+TOOLS = [
+    "kafka-topics",
+    "kafka-broker-api-versions",
+    "kafka-console-producer",
+    "kafka-console-consumer",
+    "kafka-configs",
+    "kafka-acls",
+    "kafka-consumer-groups",
+]
 
 
 def link_tools(directory):

@@ -1,3 +1,5 @@
+import MartletTextFormats
+
 /// The values of the option `--add-config` of `kafka-configs`. Errors never quote them, because they may hold passwords.
 package enum ConfigList {
     /// Reads `k1=v1,k2=[v1,v2]`. Square brackets protect commas and equals signs, and are not part of a value.
@@ -20,16 +22,16 @@ package enum ConfigList {
                 guard isInBrackets == (scalar == "]") else { throw malformed }
                 isInBrackets.toggle()
             case "=" where !isInBrackets:
-                pieces.append(trimmed(piece))
+                pieces.append(piece.trimmed)
                 piece = ""
             case "," where !isInBrackets:
-                entries.append(pieces + [trimmed(piece)])
+                entries.append(pieces + [piece.trimmed])
                 pieces = []
                 piece = ""
             default: piece.unicodeScalars.append(scalar)
             }
         }
-        if entries.count > 1, entries.last == [""] { entries.removeLast() }
+        while entries.count > 1, entries.last == [""] { entries.removeLast() }
         guard !isInBrackets, entries.allSatisfy({ $0.count == 2 && !$0[0].isEmpty }) else { throw malformed }
         return Dictionary(entries.map { ($0[0], $0[1]) }) { _, later in later }
     }
@@ -51,11 +53,5 @@ package enum ConfigList {
         }
         guard field.key == "password", let password = field.value, !password.isEmpty else { throw malformed }
         return (password, iterations)
-    }
-
-    private static func trimmed(_ text: String) -> String {
-        var rest = text.drop(while: \.isWhitespace)
-        while rest.last?.isWhitespace == true { rest.removeLast() }
-        return String(rest)
     }
 }

@@ -86,7 +86,8 @@ package struct ToolArguments {
         switch option.kind {
         case .unsupported: throw ToolError("--\(typed) is not supported in Martlet's image. \(option.help)")
         case .flag:
-            guard attached == nil else { throw ToolError("Option \(typed) takes no argument") }
+            // Kafka's tools ignore the value of a flag, so they would carry out `--execute=false`.
+            guard attached == nil || attached == "true" else { throw ToolError("Option \(typed) takes no argument") }
             value = ""
         case .optionalValue:
             let isValueNext = rest.first.map { !Self.isOption($0) } ?? false

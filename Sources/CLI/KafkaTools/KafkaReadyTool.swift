@@ -37,8 +37,10 @@ struct KafkaReadyTool: ToolCommand {
         }
         // The file is often that of a broker or of Kafka Connect, so its other properties deserve no warning.
         var properties = try ToolProperties(clientFile: arguments.value("config"))
-        connection = try ToolConnection(
-            servers: arguments.required("bootstrap_broker_list"), taking: &properties, clientID: "adminclient-1")
+        guard let servers = arguments.value("bootstrap_broker_list") ?? properties.remaining["bootstrap.servers"] else {
+            throw ToolError("kafka-ready needs -b, or a file with bootstrap.servers")
+        }
+        connection = try ToolConnection(servers: servers, taking: &properties, clientID: "adminclient-1")
     }
 
     func run() throws {

@@ -13,6 +13,8 @@ package struct KafkaTool {
         let file = programPath.split(separator: "/").last ?? ""
         name = String(file.hasSuffix(".sh") ? file.dropLast(3) : file)
         switch name {
+        case "kafka-topics": command = TopicsTool.self
+        case "kafka-broker-api-versions": command = BrokerApiVersionsTool.self
         case "kafka-console-producer": command = ConsoleProducerTool.self
         case "kafka-console-consumer": command = ConsoleConsumerTool.self
         case "kafka-configs": command = ConfigsTool.self

@@ -69,7 +69,9 @@ def test_the_commands_of_the_page(tools, broker):
     environment = os.environ | {"PATH": f"{tools.folder}:{os.environ['PATH']}"}
     command = ["bash", "-ec", script.replace("localhost:9092", broker.address)]
     output = subprocess.check_output(command, env=environment, text=True, timeout=60)
-    assert output.startswith("hello\nCompleted updating config for topic greetings.\n\nGROUP ")
+    assert output.startswith(
+        "Created topic greetings.\nhello\nCompleted updating config for topic greetings.\n\nGROUP "
+    )
 
 
 def test_the_producer_ends_at_a_line_that_the_broker_refuses(tools, broker):
@@ -114,14 +116,14 @@ def test_a_signal_commits_what_was_printed(tools, broker, number, status):
     assert offset(broker) == printed < 4000
 
 
-def test_a_group_goes_on_in_the_partitions_of_which_it_has_printed_nothing(tools, broker):
+@pytest.mark.parametrize("start", ["--from-beginning", "--command-property auto.offset.reset=by_duration:PT1H"])
+def test_a_group_goes_on_in_the_partitions_of_which_it_has_printed_nothing(tools, broker, start):
     martlet("topic", "create", "wide", "--partitions", "3", broker=broker, status=0)
     for partition in range(3):
         martlet("produce", "wide", "--partition", str(partition), broker=broker, input=f"{partition}\n", status=0)
-    first = tools.run(consumer(broker, "--topic wide --group g --max-messages 1"))
-    rest = tools.run(
-        f"kafka-console-consumer --bootstrap-server {broker.address} --topic wide --group g --max-messages 2"
-    )
+    consume = f"kafka-console-consumer --bootstrap-server {broker.address} --topic wide --group g"
+    first = tools.run(f"{consume} {start} --max-messages 1")
+    rest = tools.run(f"{consume} --max-messages 2")
     assert sorted((first.stdout + rest.stdout).split()) == ["0", "1", "2"]
 
 
@@ -183,6 +185,9 @@ def test_an_init_script_makes_a_user_who_logs_in_with_a_jaas_file(tools, tmp_pat
         ann = os.environ | {"KAFKA_OPTS": f"-Xmx1g -Djava.security.auth.login.config={tmp_path / 'jaas'}"}
 
         tools.run(f"cub kafka-ready -b {address} -c {login} 1 1", env=ann, status=1)
+        as_ann = f"--bootstrap-server {address} --command-config {login}"
+        describe = f"kafka-topics {as_ann} --describe"
+        assert tools.run(describe, env=ann, status=1).stdout.count("Error while executing topic command") == 1
         passwords = "SCRAM-SHA-256=[password=a,b=c],SCRAM-SHA-512=[password=a,b=c]"
         tools.run(f"kafka-configs {admin} --alter --user ann --add-config {passwords}")
         tools.run(f"cub kafka-ready -b {address} -c {login} -s SASL_PLAINTEXT 1 30", env=ann)
@@ -190,6 +195,13 @@ def test_an_init_script_makes_a_user_who_logs_in_with_a_jaas_file(tools, tmp_pat
         producer = f"kafka-console-producer --bootstrap-server {address} --producer.config {login} --topic t"
         tools.run(f"kafka-acls {admin} --add --allow-principal User:ann --producer --topic t")
         tools.run(producer, input="allowed\n", env=ann)
+        assert "authorization failed" in tools.run(describe, env=ann, status=1).stdout.lower()
+        # Neither description needs a permission on the cluster.
+        tools.run(
+            f"kafka-acls {admin} --add --allow-principal User:ann --operation DescribeConfigs --topic t --group g"
+        )
+        assert "Partition: 0" in tools.run(describe, env=ann).stdout
+        assert "Dynamic configs" in tools.run(f"kafka-configs {as_ann} --describe --group g", env=ann).stdout
         removal = f"kafka-acls {admin} --remove --topic t"
         assert "Are you sure" in tools.run(removal, input="n\n").stdout
         tools.run(removal, status=1)
@@ -207,6 +219,8 @@ def test_cub_waits_for_enough_brokers(tools, make_broker):
         broker.start()
     assert waiting.returncode == 0
     assert "Expected 2 brokers but found only" in tools.run(f"cub kafka-ready 2 1 -b {broker.address}", status=1).stderr
+    (broker.directory / "client").write_text(f"bootstrap.servers={broker.address}\n")
+    tools.run(f"cub kafka-ready 1 30 -c {broker.directory}/client")
 
 
 @pytest.mark.parametrize(
@@ -214,16 +228,23 @@ def test_cub_waits_for_enough_brokers(tools, make_broker):
     [
         ("kafka-console-producer --topic t --line-reader x.Reader", "--line-reader is not supported"),
         ("kafka-console-producer --topic t --producer-property transactional.id=x", "transactional.id is not"),
-        ("kafka-console-producer --topic t --property parse.key=yes", "parse.key"),
+        ("kafka-console-producer --topic t --property headers.separator=|", "must not match the empty text"),
+        ("kafka-console-producer --topic t --producer-property partitioner.ignore.keys=true", "is not supported"),
         ("kafka-console-producer --topic t --producer.config /missing", "/missing cannot be read"),
         ("kafka-console-consumer --topic t --formatter x.Formatter", "x.Formatter is not supported"),
         ("kafka-console-consumer --topic a --topic b", "multiple arguments"),
-        ("kafka-console-consumer --topic t --enable-systest-events", "not a recognized option"),
+        ("kafka-console-consumer --topic t --new-consumer", "not a recognized option"),
         ("kafka-configs --describe --topic t --zookeeper z:2181", "Use --bootstrap-server"),
         ("kafka-configs --alter --user ann --add-config SCRAM-SHA-512=[password=secret", "Invalid entity config"),
         ("kafka-configs --alter --user ann --add-config SCRAM-SHA-521=[password=secret]", "SCRAM-SHA-521"),
         ("kafka-acls --list --authorizer-properties zookeeper.connect=z:2181", "Use --bootstrap-server"),
-        ("kafka-consumer-groups --delete --group g --dry-run", "needs option --reset-offsets"),
+        ("kafka-consumer-groups --delete --group g --dry-run", "can't be used with option --delete"),
+        ("kafka-consumer-groups --reset-offsets --group g --topic t --to-latest --execute=false", "takes no argument"),
+        ("kafka-consumer-groups --reset-offsets --group g --topic t --by-duration P1DT", "Cannot parse"),
+        ("kafka-topics --delete", "needs option --topic"),
+        ("kafka-topics --delete --topic .* --exclude-internal", "can't be used with option --delete"),
+        ("kafka-topics --delete --topic .* --unavailable-partitions", "needs option --describe"),
+        ("kafka-topics --delete --topic .* --topic-id AAAAAAAAAAAAAAAAAAAAAg", "can't be used with option --delete"),
     ],
 )
 def test_what_is_not_served_is_refused_before_any_connection(tools, line, reason):
@@ -239,6 +260,33 @@ def test_cub_refuses_its_other_actions(tools):
 def test_a_property_without_effect_is_named(tools, broker):
     producer = f"kafka-console-producer --bootstrap-server {broker.address} --topic t"
     assert "no effect in Martlet's image: retries" in tools.run(f"{producer} --message-send-max-retries 3").stderr
+    assert "parse.key is neither true nor false" in tools.run(f"{producer} --property parse.key=yes").stderr
+
+
+def test_an_unreachable_cluster_does_not_look_fully_replicated(tools, tmp_path):
+    (tmp_path / "impatient").write_text("default.api.timeout.ms=500\n")
+    server = f"--bootstrap-server 127.0.0.1:{reserve_port()} --command-config {tmp_path}/impatient"
+    done = tools.run(f"kafka-topics {server} --describe --under-replicated-partitions", status=1)
+    assert done.stdout.startswith("Error while executing topic command : ")
+
+
+def test_a_reset_to_a_time_is_exported(tools, broker):
+    """Kafka's tool differs: see findings/kafka-consumer-groups-drops-the-minutes-of-a-zone.sh."""
+    martlet("config", "set", "--topic", "t", "retention.ms=-1", broker=broker, status=0)
+    martlet("produce", "t", "--timestamp", "2020-01-01T04:00:00Z", broker=broker, input="tea\n", status=0)
+    reset = f"kafka-consumer-groups --bootstrap-server {broker.address} --reset-offsets --group g --topic t --export"
+    assert tools.run(f"{reset} --to-datetime 2020-01-01T09:30:00.000+0530").stdout == "t,0,0\n\n"
+    assert tools.run(f"{reset} --to-datetime 2020-01-01T09:30:00.001+0530").stdout == "t,0,1\n\n"
+
+
+def test_the_consumer_uses_the_assignor_that_it_is_given(tools, broker):
+    produce(broker, 1)
+    strategy = "partition.assignment.strategy=x.Unknown,org.apache.kafka.clients.consumer.RoundRobinAssignor"
+    with tools.start(consumer(broker, f"--topic t --group g --command-property {strategy}")) as run:
+        run.stdout.readline()
+        state = tools.run(f"kafka-consumer-groups --bootstrap-server {broker.address} --describe --group g --state")
+        run.terminate()
+    assert "roundrobin" in state.stdout
 
 
 def create_unreplicated_topic(broker, name, leaders):

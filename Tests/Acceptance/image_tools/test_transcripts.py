@@ -15,9 +15,11 @@ import pytest
 from confluent_kafka import Consumer
 
 from testkit.cli import martlet
+from testkit.clusters import Cluster
 from testkit.image_tools import link_tools
 from testkit.paths import BINARY
 from testkit.programs import Program
+from testkit.raw import Raw
 from testkit.selection import need
 from testkit.tools import Tools
 from testkit.waiting import wait_until
@@ -33,20 +35,57 @@ SETTINGS = {
 DEPRECATION = re.compile(r"^(Warning:|Option) --\S+ is deprecated .*\n", re.MULTILINE)
 # These differ from run to run. Their replacements have the same length, so the columns stay in place.
 MEMBER_ID = re.compile(r"(?<=martlet-)[0-9a-f-]{36}|(?<= )[\w+/-]{22}(?= +(modern-1|/127))")
+TOPIC_ID = re.compile(r"(?<=TopicId: )[\w-]{22}")
+# Kafka prints a topic's settings in the order of a hash table.
+TOPIC_SETTINGS = re.compile(r"(?<=\tConfigs: ).+")
+
+
+@pytest.fixture(params=NAMES)
+def name(request):
+    return request.param
 
 
 @pytest.fixture
-def broker(make_broker):
-    return make_broker(settings=SETTINGS).start()
+def transcript(name):
+    return (TRANSCRIPTS / f"{name}.txt").read_text()
 
 
 @pytest.fixture
-def transcript(request, broker):
-    """The recorded text. For that of the groups, two of them have a member."""
-    with ExitStack() as members:
-        if request.param == "groups":
-            start_members(broker, members)
-        yield (TRANSCRIPTS / f"{request.param}.txt").read_text()
+def broker(name, make_broker, tmp_path):
+    """The broker that a transcript's commands connect to. For that of the groups, two of them have a member."""
+    with ExitStack() as running:
+        if name == "missing-broker":
+            cluster = running.enter_context(Cluster(tmp_path / "cluster", {"min.insync.replicas": 1}, size=2))
+            broker = stop_second_broker(cluster)
+        else:
+            broker = make_broker(settings=SETTINGS).start()
+        if name == "groups":
+            start_members(broker, running)
+        yield broker
+
+
+def stop_second_broker(cluster):
+    """Leaves one topic in each state that `kafka-topics` can select, and returns the broker that still runs."""
+    first, second = cluster.brokers
+    raw = Raw(first)
+    replicas = {"whole": [1], "moving": [1], "lenient": [1, 2], "strict": [1, 2], "offline": [2]}
+    topics = [
+        {
+            "name": name,
+            "numPartitions": -1,
+            "replicationFactor": -1,
+            "assignments": [{"partitionIndex": 0, "brokerIds": brokers}],
+            "configs": [{"name": "min.insync.replicas", "value": "2" if name == "strict" else "1"}],
+        }
+        for name, brokers in replicas.items()
+    ]
+    raw.call("CreateTopics", 5, topics=topics, timeoutMs=30_000)
+    second.stop()
+    wait_until(lambda: len(raw.call("Metadata", 9, topics=[])["brokers"]) == 1)
+    move = {"name": "moving", "partitions": [{"partitionIndex": 0, "replicas": [2]}]}
+    raw.call("AlterPartitionReassignments", 0, topics=[move], timeoutMs=30_000)
+    wait_until(lambda: raw.call("ListPartitionReassignments", 0, topics=None, timeoutMs=30_000)["topics"])
+    return first
 
 
 def start_members(broker, members):
@@ -81,6 +120,8 @@ def replay(transcript, broker, tools, environment):
         print(f"$ {command}\n{done.stderr.decode()}")
         output = DEPRECATION.sub("", done.stdout.decode())
         output = MEMBER_ID.sub(lambda found: "x" * len(found[0]), output)
+        output = TOPIC_ID.sub("x" * 22, output)
+        output = TOPIC_SETTINGS.sub(lambda found: ",".join(sorted(re.split(r",(?=[\w.]+=)", found[0]))), output)
         output = output.replace(f":{broker.port}", ":" + "P" * len(str(broker.port)))
         result += f"$ {command}\n"
         result += "".join(f"  {line}".replace("\n", "$") + "\n" for line in output.splitlines(keepends=True))
@@ -89,7 +130,6 @@ def replay(transcript, broker, tools, environment):
 
 
 @pytest.mark.martlet
-@pytest.mark.parametrize("transcript", NAMES, indirect=True)
 def test_the_tools_of_the_image(transcript, broker, tmp_path):
     assert replay(transcript, broker, link_tools(tmp_path), dict(os.environ)) == transcript
 
@@ -97,7 +137,6 @@ def test_the_tools_of_the_image(transcript, broker, tmp_path):
 @pytest.mark.martlet
 @pytest.mark.nightly
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize("transcript", NAMES, indirect=True)
 def test_the_tools_of_kafka(transcript, broker, tmp_path):
     kafka = Tools(need("KAFKA_HOME"), broker)
     seen = replay(transcript, broker, f"{kafka.home}/bin", kafka.environment())

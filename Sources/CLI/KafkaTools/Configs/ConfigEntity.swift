@@ -7,11 +7,15 @@ struct ConfigEntity {
     enum Kind: String, CaseIterable {
         case topics, brokers, groups, users, clients, ips
         case brokerLoggers = "broker-loggers"
+        case clientMetrics = "client-metrics"
 
         static var names: String { allCases.map(\.rawValue).joined(separator: ", ") }
 
-        /// The word in messages, and the option that names one entity.
+        /// The word in messages.
         var singular: String { String(rawValue.dropLast()) }
+
+        /// The option that names one entity.
+        var option: String { self == .clientMetrics ? rawValue : singular }
 
         /// Nil for the kinds that have settings in place of quotas.
         var quotaKind: QuotaEntityKind? {
@@ -19,7 +23,7 @@ struct ConfigEntity {
             case .users: .user
             case .clients: .clientId
             case .ips: .ip
-            case .topics, .brokers, .groups, .brokerLoggers: nil
+            case .topics, .brokers, .groups, .brokerLoggers, .clientMetrics: nil
             }
         }
 
@@ -44,11 +48,10 @@ struct ConfigEntity {
             ToolOption("entity-type", .values, help: "One of \(Kind.names)."),
             ToolOption("entity-name", .values, help: "The name for the corresponding --entity-type."),
             ToolOption("entity-default", .flag, help: "In place of a name: the default of all such entities."),
-            ToolOption("client-metrics", .unsupported, help: "Use 'martlet client watch'."),
         ]
         for kind in Kind.allCases {
             let help = "Short for the type \(kind.rawValue) and"
-            options.append(ToolOption(kind.singular, .value, help: "\(help) a name."))
+            options.append(ToolOption(kind.option, .value, help: "\(help) a name."))
             if kind.hasDefault {
                 options.append(ToolOption("\(kind.singular)-defaults", .flag, help: "\(help) its default."))
             }
@@ -98,6 +101,7 @@ struct ConfigEntity {
         switch (first.kind, first.selection) {
         case (.topics, .named(let name)): .topic(name)
         case (.groups, .named(let name)): .group(name)
+        case (.clientMetrics, .named(let name)): .clientMetrics(name)
         case (.brokers, .named(let name)): .broker(try Self.brokerID(name))
         case (.brokers, .defaults): .brokerDefaults
         case (.brokerLoggers, .named(let name)): .brokerLoggers(try Self.brokerID(name))
@@ -136,7 +140,7 @@ struct ConfigEntity {
     private static func partsOfShortOptions(_ arguments: ToolArguments) -> [Part] {
         var parts: [Part] = []
         for kind in Kind.allCases {
-            if let name = arguments.value(kind.singular) { parts.append(Part(kind: kind, selection: .named(name))) }
+            if let name = arguments.value(kind.option) { parts.append(Part(kind: kind, selection: .named(name))) }
             if kind.hasDefault, arguments.has("\(kind.singular)-defaults") {
                 parts.append(Part(kind: kind, selection: .defaults))
             }

@@ -3,7 +3,7 @@ import MartletCommandSession
 import MartletKafkaClientCore
 import MartletKafkaProtocol
 
-/// `kafka-configs --describe` for topics, groups, brokers and their loggers.
+/// `kafka-configs --describe` for topics, groups, client metrics, brokers and their loggers.
 struct SettingsDescription {
     let kind: ConfigEntity.Kind
     /// Nil describes each owner of the kind.
@@ -27,6 +27,12 @@ struct SettingsDescription {
 
     private func findExistingOwners(in session: ClusterSession, completion: @escaping ([SettingsOwner]) -> Void) {
         if kind == .groups { return findGroups(in: session, completion: completion) }
+        if kind == .clientMetrics {
+            let listed = session.orFail { (names: [String]) in
+                completion(names.sorted().map(SettingsOwner.clientMetrics))
+            }
+            return session.admin.settings.listNames(of: SettingsOwner.clientMetrics, completion: listed)
+        }
         session.call({ session.client.describeCluster(topics: kind == .topics ? nil : [], completion: $0) }) {
             cluster in
             let brokers = cluster.brokers.keys.sorted()
@@ -38,11 +44,15 @@ struct SettingsDescription {
         }
     }
 
-    /// A group can have settings before it exists.
+    /// A group can have settings before it exists. If those groups cannot be listed, the named one may be among them.
     private func findGroups(in session: ClusterSession, completion: @escaping ([SettingsOwner]) -> Void) {
         session.call({ session.admin.groups.list(completion: $0) }) { groups in
-            session.call({ session.admin.settings.listGroups(completion: $0) }) { configured in
+            let listed = session.orFail { (configured: [String]) in
                 completion(Set(groups.map(\.name) + configured).sorted().map(SettingsOwner.group))
+            }
+            let named = owner.map { [name(of: $0)] } ?? []
+            session.admin.settings.listNames(of: SettingsOwner.group) { result in
+                listed(result.flatMapError { $0.isNotServed ? .success(named) : .failure($0) })
             }
         }
     }
@@ -66,7 +76,7 @@ struct SettingsDescription {
 
     private func name(of owner: SettingsOwner) -> String {
         switch owner {
-        case .topic(let name), .group(let name): name
+        case .topic(let name), .group(let name), .clientMetrics(let name): name
         case .broker(let id), .brokerLoggers(let id): "\(id)"
         case .brokerDefaults: ""
         }

@@ -1,6 +1,5 @@
 import MartletBytes
 import MartletKafkaClientCore
-import MartletRegularExpressions
 import MartletRuntime
 
 /// What the console consumer reads, how it prints it, and when it ends.
@@ -11,10 +10,12 @@ struct ConsoleConsumerPlan {
         /// A topic, as a member of the group.
         case topic(String)
         /// The topics whose whole name matches, as a member of the group.
-        case pattern(RegularExpression)
+        case pattern(TopicPattern)
     }
 
     let source: Source
+    /// Whether a pattern leaves out the internal topics.
+    let excludesInternalTopics: Bool
     /// Its topics are empty. For a single partition only `fetching` counts.
     let membership: GroupConsumerConfiguration
     let formatter: MessageFormatter

@@ -2,7 +2,6 @@ import MartletArgumentParsing
 import MartletBytes
 import MartletCommandSession
 import MartletKafkaClientCore
-import MartletRegularExpressions
 import MartletRuntime
 
 /// Prints records until the plan, a signal or an error ends it, and commits the offsets of exactly those that were printed.
@@ -120,13 +119,13 @@ final class ConsoleConsumerRun: GroupConsumerDelegate {
         }
     }
 
-    private func discoverTopics(matching pattern: RegularExpression) {
+    private func discoverTopics(matching pattern: TopicPattern) {
         session.client.describeCluster { [self] result in
             guard !isEnding else { return }
             switch result {
             case .success(let cluster):
-                let matching = cluster.topics.values.filter { !$0.isInternal && pattern.matches($0.name) }
-                subscribe(to: Set(matching.map(\.name)))
+                let topics = cluster.topics.values.filter { !$0.isInternal || !plan.excludesInternalTopics }
+                subscribe(to: Set(topics.map(\.name).filter(pattern.matches)))
             case .failure(let error): session.terminal.warn("the topics cannot be listed now: \(error)")
             }
             session.eventLoop.schedule(after: Self.topicDiscoveryInterval) { self.discoverTopics(matching: pattern) }

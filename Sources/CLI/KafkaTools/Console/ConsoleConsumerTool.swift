@@ -1,8 +1,10 @@
 import MartletBytes
+import MartletCommandSession
 import MartletKafkaClientCore
 import MartletKafkaToolSyntax
-import MartletRegularExpressions
+import MartletLogging
 import MartletRuntime
+import MartletTextFormats
 
 /// `kafka-console-consumer`.
 struct ConsoleConsumerTool: ToolCommand {
@@ -21,7 +23,7 @@ struct ConsoleConsumerTool: ToolCommand {
         ToolOption(
             "command-config", .value, aliases: ["consumer.config"], help: "A file with the consumer's properties."),
         ToolOption("command-property", .values, aliases: ["consumer-property"], help: "KEY=VALUE for the consumer."),
-        ToolOption("formatter", .value, help: "Only Kafka's DefaultMessageFormatter."),
+        ToolOption("formatter", .value, help: "Only Kafka's DefaultMessageFormatter or NoOpMessageFormatter."),
         ToolOption("formatter-config", .value, help: "A file with the formatter's properties."),
         ToolOption(
             "formatter-property", .values, aliases: ["property"],
@@ -29,19 +31,23 @@ struct ConsoleConsumerTool: ToolCommand {
                 KEY=VALUE for the formatter: print.timestamp, print.partition, print.offset, print.epoch, print.headers, \
                 print.key, print.value, key.separator, line.separator, headers.separator, null.literal.
                 """),
-        ToolOption("key-deserializer", .value, help: "Kafka's class for strings or for a type of number."),
+        ToolOption("key-deserializer", .value, help: "Kafka's class for strings, bytes, UUIDs or a primitive type."),
         ToolOption("value-deserializer", .value, help: "The same for values."),
         ToolOption("skip-message-on-error", .flag, help: "Skip a record that a deserializer cannot read."),
+        ToolOption("enable-systest-events", .flag, help: "Print shutdown_complete at the end."),
         ToolOption("zookeeper", .unsupported, help: "Use --bootstrap-server."),
     ]
 
     private static let defaultFormatters = [
         "org.apache.kafka.tools.consumer.DefaultMessageFormatter", "kafka.tools.DefaultMessageFormatter",
     ]
-    private static let patternMemoryLimit = 8 << 20
+    private static let silentFormatters = [
+        "org.apache.kafka.tools.consumer.NoOpMessageFormatter", "kafka.tools.NoOpMessageFormatter",
+    ]
 
     private let connection: ToolConnection
     private let createsTopics: Bool
+    private let reportsShutdown: Bool
     private let plan: ConsoleConsumerPlan
 
     init(_ arguments: ToolArguments) throws {
@@ -60,11 +66,13 @@ struct ConsoleConsumerTool: ToolCommand {
             group: groups.first, fromBeginning: arguments.has("from-beginning"), taking: &properties)
         let maximumCount = try arguments.integer("max-messages", as: Int.self)
         let timeoutMs = try arguments.integer("timeout-ms", as: Int64.self)
+        let excludesInternalTopics = try properties.takeBool("exclude.internal.topics") ?? true
         plan = ConsoleConsumerPlan(
-            source: try Self.source(arguments), membership: membership,
+            source: try Self.source(arguments), excludesInternalTopics: excludesInternalTopics, membership: membership,
             formatter: try Self.formatter(arguments), skipsUnreadableRecords: arguments.has("skip-message-on-error"),
             maximumCount: maximumCount == -1 ? nil : maximumCount,
             idleTimeout: timeoutMs.flatMap { $0 < 0 ? nil : .milliseconds($0) })
+        reportsShutdown = arguments.has("enable-systest-events")
         createsTopics = try properties.takeBool("allow.auto.create.topics") ?? true
         connection = try ToolConnection(
             servers: arguments.required("bootstrap-server"), taking: &properties, clientID: "console-consumer")
@@ -72,6 +80,7 @@ struct ConsoleConsumerTool: ToolCommand {
     }
 
     func run() throws {
+        defer { if reportsShutdown { try? Terminal.current().write("shutdown_complete\n") } }
         try connection.run(createsTopics: createsTopics) { ConsoleConsumerRun(plan, session: $0).start() }
     }
 
@@ -81,11 +90,7 @@ struct ConsoleConsumerTool: ToolCommand {
         try arguments.check("offset", excludes: ["from-beginning"])
         let option = try arguments.exactlyOne(of: ["topic", "include"])
         let text = try arguments.required(option)
-        if option == "include" {
-            do { return .pattern(try RegularExpression(text, memoryLimit: patternMemoryLimit)) } catch {
-                throw ToolError("--include is no regular expression in RE2's syntax: \(error)")
-            }
-        }
+        if option == "include" { return .pattern(try TopicPattern(text)) }
         guard let index = try arguments.integer("partition", as: Int32.self) else { return .topic(text) }
         guard index >= 0 else { throw ToolError("--partition must be 0 or more") }
         return .partition(TopicPartition(topic: text, partition: index), from: try start(arguments))
@@ -105,6 +110,10 @@ struct ConsoleConsumerTool: ToolCommand {
     }
 
     private static func formatter(_ arguments: ToolArguments) throws -> MessageFormatter {
+        if let name = arguments.value("formatter"), silentFormatters.contains(name) {
+            var properties = ToolProperties(["print.value": "false"])
+            return try MessageFormatter(taking: &properties)
+        }
         if let name = arguments.value("formatter"), !defaultFormatters.contains(name) {
             throw ToolError("\(name) is not supported in Martlet's image; 'martlet consume' has other formats")
         }
@@ -123,22 +132,57 @@ extension GroupConsumerConfiguration {
     fileprivate init(group: String?, fromBeginning: Bool, taking properties: inout ToolProperties) throws(ToolError) {
         self.init(group: group ?? "console-consumer-\(Int.random(in: 0..<100_000))", topics: [])
         commitsOffsets = try properties.takeBool("enable.auto.commit") ?? (group != nil)
-        commitsEarliestStart = commitsOffsets
-        let resets: [String: StartPosition?] = ["earliest": .earliest, "latest": .latest, "none": nil]
-        start = try properties.take("auto.offset.reset", choices: resets) ?? (fromBeginning ? .earliest : .latest)
+        commitsAnyStart = commitsOffsets
+        start = try Self.start(
+            forReset: properties.take("auto.offset.reset") ?? (fromBeginning ? "earliest" : "latest"))
         guard !fromBeginning || start == .earliest else {
             throw ToolError("Can't simultaneously specify --from-beginning and another auto.offset.reset")
         }
         usesConsumerProtocol =
             try properties.take("group.protocol", choices: ["classic": false, "consumer": true]) ?? false
+        classicAssignor = Self.assignor(taking: &properties) ?? classicAssignor
+        serverAssignor = properties.take("group.remote.assignor")
         instanceID = properties.take("group.instance.id")
         sessionTimeout = try properties.takeMilliseconds("session.timeout.ms", minimum: 1) ?? sessionTimeout
         heartbeatInterval = try properties.takeMilliseconds("heartbeat.interval.ms", minimum: 1) ?? heartbeatInterval
-        commitInterval = try properties.takeMilliseconds("auto.commit.interval.ms", minimum: 1) ?? commitInterval
+        commitInterval =
+            try properties.takeMilliseconds("auto.commit.interval.ms").map { max($0, .milliseconds(1)) }
+            ?? commitInterval
         let levels: [String: IsolationLevel] = ["read_committed": .readCommitted, "read_uncommitted": .readUncommitted]
         fetching.isolationLevel = try properties.take("isolation.level", choices: levels) ?? .readUncommitted
         fetching.offsetReset = start
         fetching.resumesAfterTruncation = true
         fetching.rereadsReplacedLogs = true
+    }
+
+    /// Reads `auto.offset.reset`. A duration (KIP-1106) counts back from the start of the tool.
+    private static func start(forReset text: String) throws(ToolError) -> StartPosition? {
+        switch text.lowercased() {
+        case "earliest": return .earliest
+        case "latest": return .latest
+        case "none": return nil
+        default:
+            let prefix = "by_duration:"
+            guard text.hasPrefix(prefix), let duration = JavaTime.duration(String(text.dropFirst(prefix.count))),
+                duration >= 0
+            else {
+                throw ToolError("auto.offset.reset must be earliest, latest, none or by_duration:PnDTnHnMn.nS")
+            }
+            return .timestamp(max(0, wallClockMs() - duration))
+        }
+    }
+
+    /// The first class in `partition.assignment.strategy` that this client has. Without one, the property is not taken.
+    private static func assignor(taking properties: inout ToolProperties) -> ClassicAssignor? {
+        let key = "partition.assignment.strategy"
+        let assignors: [String: ClassicAssignor] = [
+            "org.apache.kafka.clients.consumer.RangeAssignor": .range,
+            "org.apache.kafka.clients.consumer.RoundRobinAssignor": .roundRobin,
+            "org.apache.kafka.clients.consumer.CooperativeStickyAssignor": .cooperativeSticky,
+        ]
+        let names = properties.remaining[key, default: ""].split(separator: ",")
+        guard let assignor = names.compactMap({ assignors[String($0).trimmed] }).first else { return nil }
+        properties.remaining[key] = nil
+        return assignor
     }
 }

@@ -26,7 +26,8 @@ struct ConsoleProducerTool: ToolCommand {
             "compression-codec", .optionalValue, help: "none, gzip, snappy, lz4 or zstd. Without a value: gzip."),
         ToolOption("sync", .flag, help: "Send each line without waiting for more."),
         ToolOption("request-required-acks", .value, help: "The property acks."),
-        ToolOption("batch-size", .value, aliases: ["max-partition-memory-bytes"], help: "The property batch.size."),
+        ToolOption("batch-size", .value, help: "The property batch.size."),
+        ToolOption("max-partition-memory-bytes", .value, help: "The same."),
         ToolOption("timeout", .value, help: "The property linger.ms."),
         ToolOption("max-block-ms", .value, help: "The property max.block.ms."),
         ToolOption("max-memory-bytes", .value, help: "The property buffer.memory."),
@@ -35,7 +36,7 @@ struct ConsoleProducerTool: ToolCommand {
         ToolOption("request-timeout-ms", .value, help: "No effect."),
         ToolOption("metadata-expiry-ms", .value, help: "No effect."),
         ToolOption("socket-buffer-size", .value, help: "No effect."),
-        ToolOption("line-reader", .unsupported, help: "There is no Java. 'martlet produce' reads other formats."),
+        ToolOption("line-reader", .value, help: "Only Kafka's LineMessageReader."),
     ]
 
     private static let propertiesOfOptions = [
@@ -43,10 +44,13 @@ struct ConsoleProducerTool: ToolCommand {
         "timeout": "linger.ms", "max-block-ms": "max.block.ms", "max-memory-bytes": "buffer.memory",
         "message-send-max-retries": "retries", "retry-backoff-ms": "retry.backoff.ms",
         "request-timeout-ms": "request.timeout.ms", "metadata-expiry-ms": "metadata.max.age.ms",
-        "socket-buffer-size": "send.buffer.bytes",
+        "socket-buffer-size": "send.buffer.bytes", "max-partition-memory-bytes": "batch.size",
+    ]
+    private static let defaultReaders = [
+        "org.apache.kafka.tools.LineMessageReader", "kafka.tools.ConsoleProducer$LineMessageReader",
     ]
     /// Ignoring one of these would change where or whether records appear.
-    private static let refusedProperties = ["transactional.id", "partitioner.class", "partitioner.ignore.keys"]
+    private static let refusedProperties = ["transactional.id", "partitioner.class"]
 
     private let connection: ToolConnection
     private let topic: String
@@ -55,6 +59,10 @@ struct ConsoleProducerTool: ToolCommand {
 
     init(_ arguments: ToolArguments) throws {
         topic = try arguments.required("topic")
+        if let name = arguments.value("line-reader"), !Self.defaultReaders.contains(name) {
+            throw ToolError(
+                "this --line-reader is not supported in Martlet's image; 'martlet produce' reads other formats")
+        }
         var readerProperties = try ToolProperties(
             file: arguments.value("reader-config"), pairs: arguments.values("reader-property"))
         reader = try LineReader(taking: &readerProperties)
@@ -68,6 +76,8 @@ struct ConsoleProducerTool: ToolCommand {
         if let key = Self.refusedProperties.first(where: { properties.remaining[$0] != nil }) {
             throw ToolError("the property \(key) is not supported in Martlet's image; see 'martlet produce --help'")
         }
+        let ignoresKeys = try properties.takeBool("partitioner.ignore.keys") ?? false
+        if ignoresKeys { throw ToolError("partitioner.ignore.keys=true is not supported in Martlet's image") }
         configuration = try ProducerConfiguration(taking: &properties)
         connection = try ToolConnection(
             servers: arguments.required("bootstrap-server"), taking: &properties, clientID: "console-producer",
@@ -108,11 +118,18 @@ extension ProducerConfiguration {
             "none": .none, "gzip": .gzip, "snappy": .snappy, "lz4": .lz4, "zstd": .zstd,
         ]
         compression = try properties.take("compression.type", choices: codecs) ?? compression
+        let levelKey = "compression.\(compression.name).level"
+        compressionLevel = try properties.takeInteger(levelKey, as: Int.self, minimum: .min)
+        if let level = compressionLevel, !compression.allows(level: level) {
+            throw ToolError("Invalid value \(level) for configuration \(levelKey)")
+        }
         // Kafka's batch.size 0 turns batching off, as does a size that every record exceeds.
-        batchSize = try properties.takeInteger("batch.size", minimum: 0).map { max(1, Int($0)) } ?? batchSize
-        bufferMemory = try properties.takeInteger("buffer.memory", minimum: 1).map(Int.init) ?? bufferMemory
+        batchSize =
+            try properties.takeInteger("batch.size", as: Int32.self, minimum: 0).map { max(1, Int($0)) } ?? batchSize
+        bufferMemory = try properties.takeInteger("buffer.memory", as: Int.self, minimum: 1) ?? bufferMemory
         maximumRequestSize =
-            try properties.takeInteger("max.request.size", minimum: 1).map(Int.init) ?? maximumRequestSize
+            try properties.takeInteger("max.request.size", as: Int32.self, minimum: 1).map(Int.init)
+            ?? maximumRequestSize
         linger = try properties.takeMilliseconds("linger.ms") ?? linger
         deliveryTimeout = try properties.takeMilliseconds("delivery.timeout.ms") ?? deliveryTimeout
         metadataTimeout = try properties.takeMilliseconds("max.block.ms") ?? metadataTimeout

@@ -1,3 +1,4 @@
+import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaToolSyntax
 import MartletRecords
@@ -20,16 +21,16 @@ struct MessageFormatter {
 
     init(taking properties: inout ToolProperties) throws(ToolError) {
         for field in Field.allCases {
-            let isPrinted = try properties.takeBool("print.\(field)") ?? (field == .value)
+            let isPrinted = properties.takeSwitch("print.\(field)") ?? (field == .value)
             if isPrinted { fields.append(field) }
         }
         fieldSeparator = properties.takeBytes("key.separator") ?? Array("\t".utf8)
         lineSeparator = properties.takeBytes("line.separator") ?? Array("\n".utf8)
         headersSeparator = properties.takeBytes("headers.separator") ?? Array(",".utf8)
         nullLiteral = properties.takeBytes("null.literal") ?? Array("null".utf8)
-        keyDeserializer = try properties.take("key.deserializer").map(Deserializer.init(className:))
-        valueDeserializer = try properties.take("value.deserializer").map(Deserializer.init(className:))
-        headersDeserializer = try properties.take("headers.deserializer").map(Deserializer.init(className:))
+        keyDeserializer = try properties.take("key.deserializer").flatMap(Deserializer.init(className:))
+        valueDeserializer = try properties.take("value.deserializer").flatMap(Deserializer.init(className:))
+        headersDeserializer = try properties.take("headers.deserializer").flatMap(Deserializer.init(className:))
     }
 
     /// - Throws: if a deserializer cannot read its part of the record.
@@ -70,7 +71,7 @@ struct MessageFormatter {
     }
 }
 
-/// The deserializers of Kafka's client for text and numbers.
+/// The deserializers of Kafka's client whose results have a readable text.
 private enum Deserializer: String, CaseIterable {
     case string = "String"
     case short = "Short"
@@ -78,8 +79,13 @@ private enum Deserializer: String, CaseIterable {
     case long = "Long"
     case float = "Float"
     case double = "Double"
+    case boolean = "Boolean"
+    case bytes = "Bytes"
+    case uuid = "UUID"
 
-    init(className: String) throws(ToolError) {
+    /// Nil if the name is empty.
+    init?(className: String) throws(ToolError) {
+        guard !className.isEmpty else { return nil }
         guard let known = Self.allCases.first(where: { $0.className == className }) else {
             let names = Self.allCases.map(\.rawValue).joined(separator: ", ")
             throw ToolError(
@@ -99,7 +105,26 @@ private enum Deserializer: String, CaseIterable {
         case .long: "\(try number(in: bytes, as: Int64.self))"
         case .float: Float(bitPattern: try number(in: bytes, as: UInt32.self)).javaText
         case .double: Double(bitPattern: try number(in: bytes, as: UInt64.self)).javaText
+        case .boolean:
+            switch try number(in: bytes, as: UInt8.self) {
+            case 0: "false"
+            case 1: "true"
+            default: throw ToolError("Unexpected byte received by BooleanDeserializer")
+            }
+        case .bytes: bytes.map(Self.escaped).joined()
+        case .uuid:
+            if let id = UUID(hyphenated: String(decoding: bytes, as: UTF8.self)) {
+                id.hyphenated
+            } else {
+                throw ToolError("Error parsing data into UUID")
+            }
         }
+    }
+
+    private static func escaped(_ byte: UInt8) -> String {
+        let isPrintable = (UInt8(ascii: " ")...UInt8(ascii: "~")).contains(byte) && byte != UInt8(ascii: "\\")
+        if isPrintable { return String(Unicode.Scalar(byte)) }
+        return (byte < 0x10 ? "\\x0" : "\\x") + String(byte, radix: 16, uppercase: true)
     }
 
     private func number<Number: FixedWidthInteger & BitwiseCopyable>(

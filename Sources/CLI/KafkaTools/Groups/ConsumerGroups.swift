@@ -40,11 +40,18 @@ struct ConsumerGroups {
         }
     }
 
+    /// Prints no table unless all groups can be described.
     func describe(_ names: [String], view: View, isVerbose: Bool) {
-        session.client.changeEach(names, completion: orFail { session.finish() }) { name, next in
+        var tables = ""
+        let finish = orFail { (_: Void) in
+            session.write(tables)
+            session.finish()
+        }
+        session.client.changeEach(names, completion: finish) { name, next in
             describe(name, view: view, isVerbose: isVerbose) { result in
+                if case .success(let table) = result { tables += table }
                 guard case .failure(let error) = result, error.code == .broker(.groupIdNotFound) else {
-                    return next(result)
+                    return next(result.map { _ in })
                 }
                 fail(error, javaText: error.javaText(message: "Group \(name) not found."))
             }
@@ -78,15 +85,28 @@ struct ConsumerGroups {
         }
     }
 
+    /// A topic that is missing or forbidden gets a row with its error, and does not hold up the others.
     func deleteOffsets(of group: String, in topics: [PartitionSelection]) {
-        let found = orFail { (listed: [TopicPartition]) in
-            let partitions = Set(listed).sorted()
+        let wholeTopics = Set(topics.filter { $0.partitions == nil }.map(\.topic)).sorted()
+        let found = orFail { (cluster: ClusterMetadata) in
+            var selected = Set(topics.flatMap { $0.namedPartitions ?? [] })
+            var skipped: [OffsetDeletionRow] = []
+            for name in wholeTopics {
+                if let topic = cluster.topics[name] {
+                    selected.formUnion(topic.partitions.map { TopicPartition(topic: name, partition: $0.index) })
+                } else {
+                    let error = ClientError(
+                        cluster.topicErrors[name] ?? .unknownTopicOrPartition, doing: "finding topic \(name)")
+                    skipped.append(OffsetDeletionRow(topic: name, partition: nil, error: error))
+                }
+            }
+            let partitions = selected.sorted()
             session.admin.groups.deleteOffsets(of: group, in: partitions) { result in
                 if case .failure(let error) = result, error.isOfConnection { return session.fail(error) }
-                reportDeletion(of: partitions, in: group, result: result)
+                reportDeletion(of: partitions, in: group, skipped: skipped, result: result)
             }
         }
-        session.client.collect(topics[...], each: { session.admin.topics.find($0, completion: $1) }, completion: found)
+        session.client.describeCluster(topics: wholeTopics, completion: found)
     }
 
     /// Returns a completion that continues with `body`, or else ends the tool.
@@ -110,27 +130,31 @@ struct ConsumerGroups {
 
     func writeError(_ text: String) { session.write("\nError: \(text)\n") }
 
-    private func describe(_ name: String, view: View, isVerbose: Bool, completion: @escaping AdminCompletion<Void>) {
+    private func describe(_ name: String, view: View, isVerbose: Bool, completion: @escaping AdminCompletion<String>) {
         guard view != .offsets else {
             return session.admin.groups.report(on: name) { result in
                 completion(
                     result.flatMap { report in
                         session.warn(report.problems)
-                        return show(GroupTables.offsets(report, isVerbose: isVerbose), of: report.description)
+                        return checked(GroupTables.offsets(report, isVerbose: isVerbose), of: report.description)
                     })
             }
         }
         session.admin.groups.describe(name) { result in
             completion(
                 result.flatMap { group in
-                    if view == .members { return show(GroupTables.members(of: group, isVerbose: isVerbose), of: group) }
+                    if view == .members {
+                        return checked(GroupTables.members(of: group, isVerbose: isVerbose), of: group)
+                    }
                     let coordinator = session.client.metadata.brokers[group.coordinator]?.endpoint
-                    return show(GroupTables.state(of: group, coordinator: coordinator, isVerbose: isVerbose), of: group)
+                    return checked(
+                        GroupTables.state(of: group, coordinator: coordinator, isVerbose: isVerbose), of: group)
                 })
         }
     }
 
-    private func show(_ table: String, of group: GroupDescription) -> Result<Void, ClientError> {
+    /// Returns the table if the group is one of consumers, and notes on standard error if it is not stable.
+    private func checked(_ table: String, of group: GroupDescription) -> Result<String, ClientError> {
         guard group.kind == .classic || group.kind == .consumer else {
             return .failure(ClientError(.groupIdNotFound, doing: "describing group \(group.name)"))
         }
@@ -139,18 +163,17 @@ struct ConsumerGroups {
         case "Empty": session.terminal.writeError("\nConsumer group '\(group.name)' has no active members.\n")
         default: session.terminal.writeError("\nWarning: Consumer group '\(group.name)' is rebalancing.\n")
         }
-        session.write(table)
-        return .success(())
+        return .success(table)
     }
 
     private func reportDeletion(
-        of partitions: [TopicPartition], in group: String,
+        of partitions: [TopicPartition], in group: String, skipped: [OffsetDeletionRow],
         result: Result<[TopicPartition: Result<Void, ClientError>], ClientError>
     ) {
-        let outcomes = partitions.map { partition -> (topic: String, partition: Int32, error: ClientError?) in
+        let outcomes = partitions.map { partition -> OffsetDeletionRow in
             let outcome = result.flatMap { $0[partition] ?? .failure(.leftOut(partition.description)) }
-            guard case .failure(let error) = outcome else { return (partition.topic, partition.partition, nil) }
-            return (partition.topic, partition.partition, error)
+            let error: ClientError? = if case .failure(let error) = outcome { error } else { nil }
+            return OffsetDeletionRow(topic: partition.topic, partition: partition.partition, error: error)
         }
         if case .failure(let error) = result {
             writeError(error.javaMessage)
@@ -159,7 +182,7 @@ struct ConsumerGroups {
         } else {
             session.write("Request succeeded for deleting offsets from group \(group).\n")
         }
-        session.write(GroupTables.deletedOffsets(outcomes))
+        session.write(GroupTables.deletedOffsets((skipped + outcomes).sorted { $0.topic < $1.topic }))
         session.finish()
     }
 }

@@ -2,6 +2,7 @@ import MartletAdminCore
 import MartletArgumentParsing
 import MartletCommandSession
 import MartletKafkaToolSyntax
+import MartletRegularExpressions
 import MartletTextFormats
 
 /// `kafka-consumer-groups`.
@@ -14,6 +15,12 @@ struct ConsumerGroupsTool: ToolCommand {
         case deleteOffsets(of: String, in: [PartitionSelection])
     }
 
+    private enum Work {
+        case inCluster(Action, ToolConnection)
+        /// Needs no broker.
+        case validate(pattern: String)
+    }
+
     static let summary = "Lists, describes and deletes consumer groups, and resets or deletes their offsets."
     static let options =
         ToolConnection.adminOptions + [
@@ -23,6 +30,7 @@ struct ConsumerGroupsTool: ToolCommand {
             ToolOption("delete", .flag, help: "Delete groups."),
             ToolOption("reset-offsets", .flag, help: "Move the offsets of groups without members."),
             ToolOption("delete-offsets", .flag, help: "Delete the offsets of one group in some topics."),
+            ToolOption("validate-regex", .value, help: "Check the syntax of a pattern for a subscription."),
             ToolOption("group", .values, help: "A group to act on."),
             ToolOption("all-groups", .flag, help: "Act on all consumer groups."),
             ToolOption("topic", .values, help: "A topic, or some of its partitions: TOPIC:0,1."),
@@ -33,25 +41,45 @@ struct ConsumerGroupsTool: ToolCommand {
             ToolOption("verbose", .flag, help: "Describe epochs and assignments, too."),
         ] + GroupOffsetReset.options
 
-    private static let defaultTimeoutMs: Int32 = 30_000
+    private static let defaultTimeoutMs: Int64 = 30_000
+    private static let patternMemoryLimit = 8 << 20
     private static let states = [
         "PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty", "Assigning", "Reconciling",
     ]
     private static let types = ["Classic", "Consumer"]
 
-    private let connection: ToolConnection
     /// The groups that `--group` names, sorted.
     private let names: [String]
-    private let action: Action
+    private let work: Work
 
     init(_ arguments: ToolArguments) throws {
         names = Set(arguments.values("group")).sorted()
-        action = try Self.action(arguments)
-        connection = try ToolConnection(
-            admin: arguments, timeoutMs: arguments.integer("timeout", as: Int32.self) ?? Self.defaultTimeoutMs)
+        let name = try arguments.exactlyOne(of: [
+            "list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex",
+        ])
+        if let pattern = arguments.value("validate-regex") {
+            work = .validate(pattern: pattern)
+        } else {
+            let action = try Self.action(named: name, arguments: arguments)
+            let timeoutMs = try arguments.integer("timeout", as: Int64.self) ?? Self.defaultTimeoutMs
+            work = .inCluster(action, try ToolConnection(admin: arguments, timeoutMs: Int32(clamping: timeoutMs)))
+        }
     }
 
     func run() throws {
+        switch work {
+        case .inCluster(let action, let connection): try run(action, over: connection)
+        case .validate(let pattern):
+            try Terminal.current().write("The regular expression `\(pattern)` is \(Self.verdict(on: pattern)).\n")
+        }
+    }
+
+    private static func verdict(on pattern: String) -> String {
+        do { _ = try RegularExpression(pattern, memoryLimit: patternMemoryLimit) } catch { return "invalid: \(error)" }
+        return "valid"
+    }
+
+    private func run(_ action: Action, over connection: ToolConnection) throws {
         try connection.run { session in
             let groups = ConsumerGroups(session: session)
             func withSelectedNames(_ body: @escaping ([String]) -> Void) {
@@ -68,11 +96,10 @@ struct ConsumerGroupsTool: ToolCommand {
         }
     }
 
-    private static func action(_ arguments: ToolArguments) throws -> Action {
-        let name = try arguments.exactlyOne(of: ["list", "describe", "delete", "reset-offsets", "delete-offsets"])
+    private static func action(named name: String, arguments: ToolArguments) throws -> Action {
         // `--delete --dry-run` must not delete anything.
         for option in GroupOffsetReset.options where !["execute", "all-topics"].contains(option.name) {
-            try arguments.check(option.name, needs: ["reset-offsets"])
+            try arguments.check(option.name, excludes: ["delete", "delete-offsets"])
         }
         try arguments.check("topic", excludes: ["list", "describe", "delete"])
         if name == "list" {

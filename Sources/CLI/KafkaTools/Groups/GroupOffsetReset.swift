@@ -46,8 +46,13 @@ struct GroupOffsetReset {
     init(_ arguments: ToolArguments, topics: [PartitionSelection]) throws {
         try arguments.check("execute", excludes: ["dry-run"])
         target = try Self.target(arguments)
-        if !arguments.has("from-file") { _ = try arguments.exactlyOne(of: ["topic", "all-topics"]) }
-        self.topics = topics
+        guard ["topic", "all-topics", "from-file"].contains(where: arguments.has) else {
+            throw ToolError("One of the reset scopes should be defined: --all-topics, --topic.")
+        }
+        if !topics.isEmpty, let wider = ["from-file", "all-topics"].first(where: arguments.has) {
+            Terminal.current().warn("as with Kafka's tool, --topic is ignored beside --\(wider)")
+        }
+        self.topics = arguments.has("all-topics") ? [] : topics
         executes = arguments.has("execute")
         exports = arguments.has("export")
         linesNameGroups = arguments.values("group").count != 1
@@ -86,6 +91,7 @@ struct GroupOffsetReset {
             switch plan {
             case .success(let moves):
                 session.warn(moves.compactMap { move in move.note.map { "\(move.partition): \($0)" } })
+                for move in moves where move.isAfterLastRecord { warnOfEnd(of: move.partition, in: session) }
                 if executes {
                     execute(moves, for: name, in: session, completion: completion)
                 } else {
@@ -104,6 +110,13 @@ struct GroupOffsetReset {
             }
         }
         session.admin.groups.planReset(of: name, in: topics, to: offsets, onMissingGroup: {}, completion: planned)
+    }
+
+    /// Kafka's tool prints this on standard output. Here it stays out of an export, which could not be read again otherwise.
+    private func warnOfEnd(of partition: TopicPartition, in session: ClusterSession) {
+        let subject = "Partition \(partition.partition) from topic \(partition.topic)"
+        let warning = "\nWarn: \(subject) is empty. Falling back to latest known offset.\n"
+        if exports { session.terminal.writeError(warning) } else { session.write(warning) }
     }
 
     private func execute(
@@ -129,8 +142,8 @@ struct GroupOffsetReset {
             case "to-current": .fixed(.current)
             case "to-offset": Int64(text).map { .fixed(.offset($0)) }
             case "shift-by": Int64(text).map { .fixed(.shift($0)) }
-            case "to-datetime": Instant.milliseconds(text).map { .fixed(.time(max(0, $0))) }
-            case "by-duration": Instant.durationOfISO8601(text).map { .ago(milliseconds: $0) }
+            case "to-datetime": JavaTime.milliseconds(text).map { .fixed(.time(max(0, $0))) }
+            case "by-duration": JavaTime.duration(text).map { .ago(milliseconds: $0) }
             default: .file(try readText(text))
             }
         guard let target else { throw ToolError("Cannot parse argument '\(text)' of option \(option)") }

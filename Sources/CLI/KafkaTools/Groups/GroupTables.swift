@@ -37,6 +37,15 @@ private struct PaddedTable<Row> {
     var text: String { lines.map { $0.joined(separator: " ") + "\n" }.joined() }
 }
 
+/// What has come of `--delete-offsets` in one partition.
+struct OffsetDeletionRow {
+    let topic: String
+    /// Nil if the topic's partitions were not found.
+    let partition: Int32?
+    /// Nil after a success.
+    let error: ClientError?
+}
+
 /// The tables that `kafka-consumer-groups` of Kafka 4.3 prints.
 enum GroupTables {
     static func list(_ groups: [ListedGroup], showsType: Bool, showsState: Bool) -> String {
@@ -119,8 +128,7 @@ enum GroupTables {
         return "\n" + table.text
     }
 
-    /// - Parameter outcomes: the error is nil after a success.
-    static func deletedOffsets(_ outcomes: [(topic: String, partition: Int32, error: ClientError?)]) -> String {
+    static func deletedOffsets(_ outcomes: [OffsetDeletionRow]) -> String {
         var table = PaddedTable(outcomes)
         table.add("TOPIC", .atLeast(15)) { $0.topic }
         table.add("PARTITION", .fixed(10)) { $0.partition }

@@ -42,6 +42,10 @@ extension ClientError {
         }
     }
 
+    /// Whether the broker is too old for a request, or the user may not describe the cluster. Kafka's tools then go on without
+    /// the details that the request would have added.
+    var isNotServed: Bool { code == .unsupportedVersion || code == .broker(.clusterAuthorizationFailed) }
+
     /// The error as Java prints it, or else in Martlet's words.
     var javaText: String { javaText(message: javaMessage) }
 

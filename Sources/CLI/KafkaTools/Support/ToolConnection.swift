@@ -5,6 +5,7 @@ import MartletMirroring
 import MartletPlainText
 import MartletSASL
 import MartletServerEnvironment
+import MartletTextFormats
 
 /// The cluster that a tool works with, and how it logs in there.
 struct ToolConnection {
@@ -38,9 +39,10 @@ struct ToolConnection {
         let settings = try ClientSettings(values: values)
         // The option replaces this property.
         _ = properties.take("bootstrap.servers")
+        let addresses = servers.split(separator: ",").map { Self.address(from: String($0).trimmed) }
         let bootstrap = try BootstrapServers(
-            Self.removingListenerNames(from: servers), from: "the list of brokers", settings: settings)
-        let configuredMs = try properties.takeInteger("default.api.timeout.ms", minimum: 0)
+            addresses.joined(separator: ","), from: "the list of brokers", settings: settings)
+        let configuredMs = try properties.takeInteger("default.api.timeout.ms", as: Int32.self, minimum: 0)
         let milliseconds = Int(timeoutMs ?? configuredMs ?? Self.defaultTimeoutMs)
         options = ClusterOptions(
             bootstrap: bootstrap, settings: settings, timeoutSeconds: max(1, (milliseconds + 999) / 1_000))
@@ -70,14 +72,22 @@ struct ToolConnection {
         }
     }
 
-    /// Kafka's clients ignore the name in `INTERNAL://kafka:9092`. That of a security protocol stays, so that it is checked.
-    private static func removingListenerNames(from servers: String) -> String {
-        let addresses = servers.split(separator: ",").map { address in
-            guard let end = address.firstRange(of: "://") else { return address }
-            let name = address[..<end.lowerBound].uppercased()
-            return SecurityProtocol(rawValue: name) == nil ? address[end.upperBound...] : address
+    /// Translates the forms of an address that only Java's client takes.
+    ///
+    /// It ignores the name in `INTERNAL://kafka:9092`. That of a security protocol stays here, so that it is checked. An empty
+    /// host means this machine. The last colon begins the port, even after an IPv6 address without brackets.
+    private static func address(from text: String) -> String {
+        var scheme = ""
+        var rest = text[...]
+        if let end = text.firstRange(of: "://") {
+            let name = text[..<end.lowerBound].uppercased()
+            if SecurityProtocol(rawValue: name) != nil { scheme = "\(name)://" }
+            rest = text[end.upperBound...]
         }
-        return addresses.joined(separator: ",")
+        guard !rest.hasPrefix("["), let colon = rest.lastIndex(of: ":") else { return "\(scheme)\(rest)" }
+        let host = rest[..<colon]
+        if host.isEmpty { return "\(scheme)localhost\(rest)" }
+        return host.contains(":") ? "\(scheme)[\(host)]\(rest[colon...])" : "\(scheme)\(rest)"
     }
 
     private static var javaOptions: String { environment()["KAFKA_OPTS"] ?? "" }

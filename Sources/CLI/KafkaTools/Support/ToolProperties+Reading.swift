@@ -36,12 +36,13 @@ extension ToolProperties {
         }
     }
 
-    mutating func takeMilliseconds(_ key: String, minimum: Int32 = 0) throws(ToolError) -> Interval? {
-        try takeInteger(key, minimum: minimum).map { .milliseconds(Int64($0)) }
+    mutating func takeMilliseconds(_ key: String, minimum: Int64 = 0) throws(ToolError) -> Interval? {
+        try takeInteger(key, as: Int64.self, minimum: minimum).map { .milliseconds($0) }
     }
 
-    /// Names the properties that nothing has taken, without their values.
+    /// Names the properties that nothing has taken, without their values, and the switches that were taken as false.
     func warnOfRemaining() {
+        for key in unclearSwitches { Terminal.current().warn("\(key) is neither true nor false, and counts as false") }
         guard !remaining.isEmpty else { return }
         let keys = remaining.keys.sorted().joined(separator: ", ")
         Terminal.current().warn("these properties have no effect in Martlet's image: \(keys)")

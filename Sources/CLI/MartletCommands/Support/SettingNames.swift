@@ -5,13 +5,13 @@ import MartletConfiguration
 import MartletKafkaClientCore
 
 extension SettingsOwner {
-    /// The names of the settings that this owner can have. Empty if they depend on the broker.
+    /// The names of the settings that this owner can have. Empty if only the broker knows them.
     private var knownSettings: [String] {
         switch self {
         case .topic: TopicKey.allCases.map(\.name)
         case .group: GroupKey.all.map(\.name)
         case .broker, .brokerDefaults: BrokerKeys.all.map(\.name)
-        case .brokerLoggers: []
+        case .brokerLoggers, .clientMetrics: []
         }
     }
 

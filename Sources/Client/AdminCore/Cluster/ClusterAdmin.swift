@@ -163,18 +163,21 @@ public struct ClusterAdmin {
 
     /// Asks a broker for features, sorted by name; there are none from brokers that do not report it.
     public func describeFeatures(completion: @escaping (Result<[ClusterFeature], ClientError>) -> Void) {
-        var request = ApiVersionsRequest()
-        request.clientSoftwareName = "martlet"
-        request.clientSoftwareVersion = "1"
-        client.send(request, refusal: { $0.errorCode }) { result in
-            completion(
-                result.flatMap { response -> Result<[ClusterFeature], ClientError> in
-                    guard response.errorCode == .none else {
-                        return .failure(ClientError(response.errorCode, doing: "requesting features"))
-                    }
-                    return .success(ClusterFeature.all(in: response))
-                })
+        describeVersions(at: .any) { completion($0.map { ClusterFeature.all(in: $0) }) }
+    }
+
+    /// Asks a broker which versions of requests and features it has.
+    package func describeVersions(
+        at destination: Destination, completion: @escaping AdminCompletion<ApiVersionsResponse>
+    ) {
+        let request = ApiVersionsRequest(clientSoftwareName: "martlet", clientSoftwareVersion: "1")
+        let received = orFail(completion) { (response: ApiVersionsResponse) in
+            guard response.errorCode == .none else {
+                return completion(.failure(ClientError(response.errorCode, doing: "requesting versions and features")))
+            }
+            completion(.success(response))
         }
+        client.send(request, to: destination, refusal: { $0.errorCode }, completion: received)
     }
 
     /// Changes the levels of features by UpdateFeatures (KIP-584). Level 0 turns a feature off.

@@ -56,6 +56,8 @@ package struct OffsetMove: Equatable {
     package let to: Int64
     /// The requested offset, if it is outside of the log. `to` is then the nearer end of the log.
     var wanted: Int64?
+    /// Whether the target is a time that no record has reached. `to` is then the end of the log.
+    package var isAfterLastRecord = false
 
     /// Tells that the requested offset is outside of the log; nil if it is inside.
     package var note: String? {
@@ -98,7 +100,8 @@ extension OffsetTarget {
             let (wanted, to) = (try wanted(partition, known), try destination(partition, known))
             moves.append(
                 OffsetMove(
-                    partition: partition, from: known.committed, to: to, wanted: wanted == to ? nil : wanted))
+                    partition: partition, from: known.committed, to: to, wanted: wanted == to ? nil : wanted,
+                    isAfterLastRecord: known.atTime == known.latest))
         }
         return moves
     }

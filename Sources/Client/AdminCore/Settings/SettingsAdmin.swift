@@ -14,6 +14,8 @@ public enum SettingsOwner: Sendable, Hashable {
     case brokerDefaults
     /// The log levels of a broker, by its id.
     case brokerLoggers(Int32)
+    /// A subscription to the metrics of clients (KIP-714), whether it is there yet or not.
+    case clientMetrics(String)
 }
 
 /// One setting of a resource, as a broker describes it.
@@ -68,7 +70,7 @@ public struct SettingsAdmin {
     /// Fails if a resource names a broker that the cluster lacks.
     package func checkBroker(of resource: SettingsOwner, completion: @escaping AdminCompletion<Void>) {
         switch resource {
-        case .topic, .group, .brokerDefaults: completion(.success(()))
+        case .topic, .group, .brokerDefaults, .clientMetrics: completion(.success(()))
         case .broker(let id), .brokerLoggers(let id):
             let found = orFail(completion) { (cluster: ClusterMetadata) in
                 guard cluster.brokers[id] == nil else { return completion(.success(())) }
@@ -116,13 +118,14 @@ public struct SettingsAdmin {
         }
     }
 
-    /// Lists the names of the groups that have settings of their own (KIP-1142).
-    package func listGroups(completion: @escaping AdminCompletion<[String]>) {
-        var request = ListConfigResourcesRequest()
-        request.resourceTypes = [SettingsOwner.group("").type]
+    /// Lists the names of the resources of one kind that have settings of their own (KIP-1142).
+    ///
+    /// - Parameter kind: `SettingsOwner.group` or `SettingsOwner.clientMetrics`.
+    package func listNames(of kind: (String) -> SettingsOwner, completion: @escaping AdminCompletion<[String]>) {
+        let request = ListConfigResourcesRequest(resourceTypes: [kind("").type])
         let received = orFail(completion) { (response: ListConfigResourcesResponse) in
             guard response.errorCode == .none else {
-                return completion(.failure(ClientError(response.errorCode, doing: "listing the groups with settings")))
+                return completion(.failure(ClientError(response.errorCode, doing: "listing what has settings")))
             }
             completion(.success(response.configResources.map(\.resourceName)))
         }
@@ -211,6 +214,7 @@ extension SettingsOwner: CustomStringConvertible {
         case .broker(let id): "broker \(id)"
         case .brokerDefaults: "all brokers"
         case .brokerLoggers(let id): "the loggers of broker \(id)"
+        case .clientMetrics(let name): "client metrics \(name)"
         }
     }
 
@@ -219,13 +223,14 @@ extension SettingsOwner: CustomStringConvertible {
         case .topic: 2
         case .broker, .brokerDefaults: 4
         case .brokerLoggers: 8
+        case .clientMetrics: 16
         case .group: 32
         }
     }
 
     fileprivate var name: String {
         switch self {
-        case .topic(let name), .group(let name): name
+        case .topic(let name), .group(let name), .clientMetrics(let name): name
         case .broker(let id), .brokerLoggers(let id): "\(id)"
         case .brokerDefaults: ""
         }
@@ -234,7 +239,7 @@ extension SettingsOwner: CustomStringConvertible {
     /// A broker knows only its own settings and loggers.
     fileprivate var destination: Destination {
         switch self {
-        case .topic, .group, .brokerDefaults: .any
+        case .topic, .group, .brokerDefaults, .clientMetrics: .any
         case .broker(let id), .brokerLoggers(let id): .node(id)
         }
     }
@@ -264,6 +269,7 @@ extension DescribedSetting {
         case .broker: source == .broker || source == .startOfBroker
         case .brokerDefaults: source == .brokerDefaults
         case .brokerLoggers: source == .brokerLogger
+        case .clientMetrics: source == .clientMetrics
         }
     }
 }
@@ -276,6 +282,7 @@ extension SettingsOwner: JSONRepresentable {
         case .broker(let id): JSON(members: ["broker": .integer(id)])
         case .brokerDefaults: JSON(members: ["broker": .null])
         case .brokerLoggers(let id): JSON(members: ["logger": .integer(id)])
+        case .clientMetrics(let name): JSON(members: ["clientMetrics": .string(name)])
         }
     }
 }

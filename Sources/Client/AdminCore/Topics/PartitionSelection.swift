@@ -11,7 +11,7 @@ package struct PartitionSelection: Equatable, Sendable {
     package init(topic: String, partitions: [Int32]?) { (self.topic, self.partitions) = (topic, partitions) }
 
     /// Nil if it names only a topic.
-    var namedPartitions: [TopicPartition]? { partitions?.map { TopicPartition(topic: topic, partition: $0) } }
+    package var namedPartitions: [TopicPartition]? { partitions?.map { TopicPartition(topic: topic, partition: $0) } }
 
     /// Returns the partitions of `all` that are selected.
     package func chosen(from all: some Sequence<TopicPartition>) -> [TopicPartition] {

@@ -5,13 +5,16 @@ import MartletKafkaProtocol
 import MartletRuntime
 
 extension TopicAdmin {
-    /// Gives a topic more partitions; brokers choose where they go.
+    package typealias DescribedPartition = DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition
+
+    /// Gives a topic more partitions.
     ///
     /// - Parameters:
     ///   - count: of partitions altogether.
+    ///   - assignment: the brokers of each new partition. Nil leaves them to the broker.
     ///   - validateOnly: only finds out whether they would be added.
     public func createPartitions(
-        of topic: String, count: Int32, validateOnly: Bool = false,
+        of topic: String, count: Int32, assignment: [[Int32]]? = nil, validateOnly: Bool = false,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         var request = CreatePartitionsRequest()
@@ -20,7 +23,7 @@ extension TopicAdmin {
         var entry = CreatePartitionsRequest.CreatePartitionsTopic()
         entry.name = topic
         entry.count = count
-        entry.assignments = nil
+        entry.assignments = assignment?.map { CreatePartitionsRequest.CreatePartitionsAssignment(brokerIds: $0) }
         request.topics = [entry]
         client.change(
             request, subject: topic, doing: "adding partitions to topic \(topic)",
@@ -72,30 +75,47 @@ extension TopicAdmin {
     /// Asks which brokers the partitions without a leader wait for. Any one of them leads when it is back; an empty list
     /// means that no replica is known to have all records.
     ///
-    /// - Parameter completion: gets what the first 2,000 partitions of the topics wait for, and nothing if the broker does
-    ///   not tell.
+    /// - Parameter completion: gets nothing if the broker does not tell.
     public func awaitedBrokers(of topics: [String], completion: @escaping ([TopicPartition: [Int32]]) -> Void) {
-        guard !topics.isEmpty else { return completion([:]) }
-        var request = DescribeTopicPartitionsRequest()
-        request.topics = topics.map { name in
-            var topic = DescribeTopicPartitionsRequest.TopicRequest()
-            topic.name = name
-            return topic
+        describePartitions(of: topics) { result in
+            var awaited: [TopicPartition: [Int32]] = [:]
+            for (partition, row) in (try? result.get()) ?? [:] where row.leaderId < 0 {
+                let complete = row.isrNodes + (row.eligibleLeaderReplicas ?? [])
+                // A last leader that runs and is not elected has lost its records.
+                let last = (row.lastKnownElr ?? []).filter(row.offlineReplicas.contains)
+                awaited[partition] = (complete.isEmpty ? last : complete).sorted()
+            }
+            completion(awaited)
         }
-        client.send(
-            request,
-            completion: { result in
-                var awaited: [TopicPartition: [Int32]] = [:]
-                for topic in (try? result.get())?.topics ?? [] {
-                    for row in topic.partitions where row.leaderId < 0 {
-                        let complete = row.isrNodes + (row.eligibleLeaderReplicas ?? [])
-                        // A last leader that runs and is not elected has lost its records.
-                        let last = (row.lastKnownElr ?? []).filter(row.offlineReplicas.contains)
-                        let partition = TopicPartition(topic: topic.name ?? "", partition: row.partitionIndex)
-                        awaited[partition] = (complete.isEmpty ? last : complete).sorted()
+    }
+
+    /// Describes all partitions of some topics, with their eligible leader replicas (KIP-966). A topic that is missing, or
+    /// that the user may not describe, is left out.
+    ///
+    /// - Parameter pageSize: the most partitions in one response; nil is the protocol's default.
+    package func describePartitions(
+        of topics: [String], pageSize: Int32? = nil,
+        completion: @escaping AdminCompletion<[TopicPartition: DescribedPartition]>
+    ) {
+        guard !topics.isEmpty else { return completion(.success([:])) }
+        var request = DescribeTopicPartitionsRequest(topics: topics.map { .init(name: $0) })
+        if let pageSize { request.responsePartitionLimit = pageSize }
+        var found: [TopicPartition: DescribedPartition] = [:]
+        func requestPage() {
+            let received = orFail(completion) { (response: DescribeTopicPartitionsResponse) in
+                let countBefore = found.count
+                for topic in response.topics {
+                    for row in topic.partitions {
+                        found[TopicPartition(topic: topic.name ?? "", partition: row.partitionIndex)] = row
                     }
                 }
-                completion(awaited)
-            })
+                guard let next = response.nextCursor else { return completion(.success(found)) }
+                guard found.count > countBefore else { return completion(.failure(.leftOut("the next partitions"))) }
+                request.cursor = .init(topicName: next.topicName, partitionIndex: next.partitionIndex)
+                requestPage()
+            }
+            client.send(request, completion: received)
+        }
+        requestPage()
     }
 }

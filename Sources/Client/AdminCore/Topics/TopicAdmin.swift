@@ -14,6 +14,8 @@ public struct NewTopic: Sendable {
     public var replicationFactor: Int16?
     /// Keys and values as Kafka names them: `retention.ms`.
     public var configuration: [(key: String, value: String)]
+    /// The brokers of each partition, in place of `partitionCount` and `replicationFactor`. Nil leaves them to the broker.
+    package var assignment: [[Int32]]?
 
     public init(
         name: String, partitionCount: Int32? = nil, replicationFactor: Int16? = nil,
@@ -124,6 +126,9 @@ extension CreateTopicsRequest.CreatableTopic {
         name = topic.name
         numPartitions = topic.partitionCount ?? -1
         replicationFactor = topic.replicationFactor ?? -1
+        assignments = (topic.assignment ?? []).enumerated().map { index, brokers in
+            CreateTopicsRequest.CreatableReplicaAssignment(partitionIndex: Int32(index), brokerIds: brokers)
+        }
         configs = topic.configuration.map { entry in
             var config = CreateTopicsRequest.CreatableTopicConfig()
             config.name = entry.key

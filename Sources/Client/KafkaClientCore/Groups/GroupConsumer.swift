@@ -165,8 +165,7 @@ public final class GroupConsumer {
     /// "The end" is looked up once and committed, or the next owner would skip what has arrived since.
     private func findEnds(of assignment: Int, _ committed: [TopicPartition: GroupOffset]) {
         var wanted: [TopicPartition: StartPosition] = [:]
-        let commitsEarliest = configuration.start == .earliest && configuration.commitsEarliestStart
-        let commitsStart = configuration.start == .latest || commitsEarliest
+        let commitsStart = configuration.start == .latest || configuration.commitsAnyStart
         for partition in partitions(of: assignment) where committed[partition] == nil && commitsStart {
             wanted[partition] = start(of: partition)
         }

@@ -25,9 +25,9 @@ public struct GroupConsumerConfiguration: Sendable {
     public var start: StartPosition? = .latest
     /// Whether the member commits by itself: what was processed, and the end at which it begins a partition.
     package var commitsOffsets = true
-    /// Whether a start at the beginning is committed too, as Java's consumer does. A later member whose `start` is `latest`
+    /// Whether a start at the beginning or at a time is committed too, as Java's consumer does. A member with a later `start`
     /// would otherwise skip the partitions of which this member has processed nothing.
-    package var commitsEarliestStart = false
+    package var commitsAnyStart = false
     public var fetching = ConsumerConfiguration()
 
     /// Leaves time within the session to find the successor of a coordinator that hangs.

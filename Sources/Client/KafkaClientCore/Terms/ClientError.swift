@@ -37,6 +37,8 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
     public let message: String
     /// Whether the request may have taken effect anyway: it was sent, and no conclusive response came.
     public private(set) var isInDoubt: Bool
+    /// The broker's own words, unchanged; nil if it sent none.
+    package private(set) var brokerMessage: String?
 
     public init(_ code: Code, _ message: String, isInDoubt: Bool = false) {
         self.code = code
@@ -50,6 +52,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
         let words = text.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 } ?? ClientError.words(for: error)
         message = words.map { "\(what): \($0) (\(error))" } ?? "\(what): \(error)"
         isInDoubt = error == .requestTimedOut || error == .notEnoughReplicasAfterAppend
+        brokerMessage = text
     }
 
     package static func topicDeleted(_ name: String) -> ClientError {

@@ -1,0 +1,38 @@
+import MartletAdminCore
+import MartletKafkaClientCore
+
+/// A state of partitions that `kafka-topics --describe` can select. The raw value is the name of its option.
+enum PartitionFilter: String, CaseIterable {
+    case underReplicated = "under-replicated-partitions"
+    case underMinimum = "under-min-isr-partitions"
+    case atMinimum = "at-min-isr-partitions"
+    case unavailable = "unavailable-partitions"
+
+    var help: String {
+        switch self {
+        case .underReplicated: "Describe the partitions with a replica that is not in sync."
+        case .underMinimum: "Describe the partitions with fewer replicas in sync than min.insync.replicas."
+        case .atMinimum: "Describe the partitions with exactly min.insync.replicas in sync."
+        case .unavailable: "Describe the partitions without a leader."
+        }
+    }
+
+    /// - Parameter minimumInSync: the topic's `min.insync.replicas`.
+    func selects(_ partition: ClusterMetadata.Partition, reassignment: OngoingReassignment?, minimumInSync: Int) -> Bool
+    {
+        let inSync = partition.inSyncReplicas.count
+        switch self {
+        case .underReplicated: return inSync < partition.replicationFactor(during: reassignment)
+        case .underMinimum: return partition.leader == nil || inSync < minimumInSync
+        case .atMinimum: return inSync == minimumInSync
+        case .unavailable: return partition.leader == nil
+        }
+    }
+}
+
+extension ClusterMetadata.Partition {
+    /// The replicas that a reassignment is adding do not count (KIP-352).
+    func replicationFactor(during reassignment: OngoingReassignment?) -> Int {
+        reassignment.map { $0.replicas.count - $0.adding.count } ?? replicas.count
+    }
+}
