@@ -17,6 +17,7 @@ from testkit import http_api, transactions
 from testkit.cli import martlet
 from testkit.paths import BINARY
 from testkit.raw import Raw
+from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -521,6 +522,35 @@ def test_a_member_ends_at_the_end_and_goes_on_there(broker, orders):
     write(broker, 1, 3)
     assert ok(broker, *command, "--count", "2").splitlines() == ["1-0", "1-1"]
     assert ok(broker, *command).splitlines() == ["1-2"]
+
+
+@pytest.mark.parametrize("isolation", ["read_uncommitted", "read_committed"])
+def test_a_member_leaves_later_records_to_the_next_run(make_broker, isolation):
+    broker = make_broker(settings={"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1}).start()
+    ok(broker, "topic", "create", "orders", "--partitions", "2")
+    ok(broker, "produce", "orders", "--partition", "0", input=("o" * 999 + "\n") * 3_000)
+    command = ["consume", "orders", "--group", "steps", "--from", "beginning", "--until-end", "--isolation", isolation]
+    with subprocess.Popen([BINARY, *command, "-b", broker.address], stdout=subprocess.PIPE) as reader:
+        # The full pipe holds the reader up.
+        lines = [reader.stdout.readline()]
+        write(broker, 0, 2)
+        write(broker, 1, 1)
+        lines += reader.stdout.readlines()
+    assert (reader.returncode, len(lines)) == (0, 3_000)
+    assert sorted(ok(broker, *command).split()) == ["0-0", "0-1", "1-0"]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("options", [["--from", "beginning"], ["--share"]])
+def test_what_was_printed_before_a_registry_failed_is_not_read_again(broker, options):
+    framed = "\0\0\0\0\1x\n"
+    ok(broker, "topic", "create", "orders", "--partitions", "1")
+    ok(broker, "config", "set", "--group", "steps", "share.auto.offset.reset=earliest")
+    ok(broker, "produce", "orders", input="plain\n" + framed)
+    command = ["consume", "orders", "--group", "steps", *options]
+    failed = martlet(*command, "--decode", "--registry", f"http://127.0.0.1:{reserve_port()}", broker=broker)
+    assert (failed.returncode, failed.stdout) == (1, "plain\n")
+    assert ok(broker, *command, "--count", "1") == framed
 
 
 @pytest.mark.nightly

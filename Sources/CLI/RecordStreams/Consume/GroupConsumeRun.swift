@@ -1,3 +1,4 @@
+import MartletAdminCore
 import MartletArgumentParsing
 import MartletBytes
 import MartletCommandSession
@@ -6,7 +7,8 @@ import MartletKafkaClientCore
 /// Prints the records that a member of a group reads, and commits their offsets after they are printed.
 package final class GroupConsumeRun: GroupConsumerDelegate {
     private let session: ClusterSession
-    private let untilEnd: Bool
+    /// Where the partitions ended at the start; nil if reading continues as records arrive.
+    private var ends: [TopicPartition: Int64]?
     private let limit: Int?
     private var output: RecordOutput
     private let member: GroupConsumer
@@ -21,16 +23,26 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
     private let progress: ProgressLine
 
     package init(
-        session: ClusterSession, configuration: GroupConsumerConfiguration, untilEnd: Bool, limit: Int?,
-        output: RecordOutput
+        session: ClusterSession, configuration: GroupConsumerConfiguration, limit: Int?, output: RecordOutput
     ) {
         self.session = session
-        self.untilEnd = untilEnd
         self.limit = limit
         self.output = output
         member = GroupConsumer(client: session.client, configuration: configuration)
         progress = ProgressLine(
             session: session, verb: "read", isEnabled: !session.terminal.isOutputInteractive)
+    }
+
+    /// Reads only the records that exist now.
+    ///
+    /// - Parameter partitions: all those of the topics, since a rebalance may assign any of them.
+    package func start(untilEndOf partitions: [TopicPartition]) {
+        let found = session.orFail { [self] (offsets: [TopicPartition: Int64]) in
+            ends = offsets
+            start()
+        }
+        let isolationLevel = member.configuration.fetching.isolationLevel
+        session.admin.topics.offsets(of: partitions, at: .latest, isolationLevel: isolationLevel, completion: found)
     }
 
     package func start() {
@@ -45,8 +57,8 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         progress.clear()
         let shown = partitions.isEmpty ? "nothing" : partitions.map(\.description).joined(separator: ", ")
         session.terminal.writeError("group \(consumer.configuration.group): reading \(shown)\n")
-        open = Set(partitions)
-        positions = [:]
+        open.formUnion(partitions)
+        for partition in partitions { positions[partition] = nil }
         endIfAllIsRead()
     }
 
@@ -54,10 +66,11 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         _ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition
     ) {
         guard !hasEnded else { return }
-        guard output.append(record, partition) else {
-            unwritten = [:]
-            return end(.success)
+        if let endOffset = endOffset(of: partition), record.offset >= endOffset {
+            // Not `endOffset`: another member may have committed a later offset, which must not be taken back.
+            return advance(partition, to: record.offset, isAtEnd: true)
         }
+        guard output.append(record, partition) else { return end(.success) }
         unwritten[partition] = record.offset + 1
         count += 1
         progress.count(count)
@@ -68,13 +81,10 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         _ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition
     ) {
         guard !hasEnded else { return }
+        // A log that has become shorter may never reach its earlier end again.
+        let isAtEnd = endOffset(of: partition).map { position >= min($0, end) } ?? false
         // Markers and aborted records count as read, or the group would keep a lag with nothing to read.
-        unwritten[partition] = position
-        guard write() else { return self.end(.success) }
-        if position >= end {
-            open.remove(partition)
-            endIfAllIsRead()
-        }
+        advance(partition, to: position, isAtEnd: isAtEnd)
     }
 
     package func consumer(_ consumer: Consumer, lost position: LostPosition) {
@@ -91,6 +101,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         _ consumer: GroupConsumer, revoking partitions: [TopicPartition], areLost: Bool, done: @escaping () -> Void
     ) {
         _ = write()
+        open.subtract(partitions)
         done()
     }
 
@@ -102,6 +113,8 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
     }
 
     package func consumer(_ consumer: Consumer, failed partition: TopicPartition, with error: ClientError) {
+        // Leaving commits, so the records before the failure are printed first.
+        _ = write()
         member.leave { self.groupConsumer(self.member, failed: error) }
     }
 
@@ -112,6 +125,18 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         progress.clear()
         session.report(error, goingOn: "'martlet group reset-offsets' moves the group past them")
         session.finish(.failure)
+    }
+
+    /// nil if reading has no end. A partition that was added after the start had no records then.
+    private func endOffset(of partition: TopicPartition) -> Int64? { ends.map { $0[partition] ?? 0 } }
+
+    private func advance(_ partition: TopicPartition, to position: Int64, isAtEnd: Bool) {
+        unwritten[partition] = position
+        guard write() else { return end(.success) }
+        guard isAtEnd else { return }
+        member.consumer.pause(partition)
+        open.remove(partition)
+        endIfAllIsRead()
     }
 
     /// Writes the collected output, and then marks its records as processed.
@@ -125,7 +150,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
     }
 
     private func endIfAllIsRead() {
-        if untilEnd, open.isEmpty { end(.success) }
+        if ends != nil, open.isEmpty, !member.hasStartingPartitions { end(.success) }
     }
 
     private func end(_ code: ExitCode) {
@@ -134,7 +159,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         _ = write()
         progress.clear()
         let mayBeHeldBack =
-            untilEnd && code == .success && member.configuration.fetching.isolationLevel == .readCommitted
+            ends != nil && code == .success && member.configuration.fetching.isolationLevel == .readCommitted
         member.leave { [session, positions] in
             guard mayBeHeldBack else { return session.finish(code) }
             session.noteHeldRecords(at: positions) { session.finish(code) }

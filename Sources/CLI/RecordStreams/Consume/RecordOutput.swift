@@ -19,6 +19,8 @@ package struct RecordOutput {
     private(set) var count = 0
     private var hint: DecodingHint
     private var pending: [UInt8] = []
+    /// False once a write has failed. Its records are lost, so no later flush may report that all is written.
+    private var isWritable = true
 
     package init(format: OutputFormat, null: [UInt8], write: @escaping ([UInt8]) -> Bool) {
         self.format = format
@@ -52,8 +54,8 @@ package struct RecordOutput {
     ///
     /// - Returns: false if nothing more can be written.
     mutating func flush() -> Bool {
-        guard !pending.isEmpty else { return true }
-        defer { pending.removeAll(keepingCapacity: true) }
-        return write(pending)
+        if isWritable, !pending.isEmpty { isWritable = write(pending) }
+        pending.removeAll(keepingCapacity: true)
+        return isWritable
     }
 }

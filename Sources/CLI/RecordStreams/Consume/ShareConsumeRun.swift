@@ -32,14 +32,18 @@ package final class ShareConsumeRun: ShareConsumerDelegate {
     }
 
     package func shareConsumer(_ consumer: ShareConsumer, received record: ConsumedRecord, _ receipt: ShareReceipt) {
-        guard output.count < limit else { return consumer.withdraw(receipt) }
+        guard !hasEnded, output.count < limit else { return consumer.withdraw(receipt) }
+        guard output.append(record, receipt.partition) else {
+            consumer.withdraw(receipt)
+            // The records before one that cannot be decoded may be printed already.
+            _ = write()
+            return end(.success)
+        }
         unwritten.append(receipt)
-        if !output.append(record, receipt.partition) { end(.success) }
     }
 
     package func shareConsumer(_ consumer: ShareConsumer, finished partition: TopicPartition) {
-        guard !hasEnded, output.flush() else { return end(.success) }
-        for receipt in exchange(&unwritten, with: []) { consumer.acknowledge(receipt, as: type, reason: reason) }
+        guard !hasEnded, write() else { return end(.success) }
         if output.count < limit { askForMore() } else { end(.success) }
     }
 
@@ -50,6 +54,15 @@ package final class ShareConsumeRun: ShareConsumerDelegate {
     package func shareConsumer(_ consumer: ShareConsumer, failed error: ClientError) {
         if !hasEnded { session.report(error) }
         end(.failure)
+    }
+
+    /// Writes the collected output, and then acknowledges its records.
+    ///
+    /// - Returns: false if nothing more can be written.
+    private func write() -> Bool {
+        guard output.flush() else { return false }
+        for receipt in exchange(&unwritten, with: []) { consumer.acknowledge(receipt, as: type, reason: reason) }
+        return true
     }
 
     /// With Kafka, a record that is taken and not printed would use up one of its deliveries.

@@ -53,6 +53,9 @@ public final class GroupConsumer {
         commits = OffsetCommitter(client: client, member: member)
     }
 
+    /// Whether the member has partitions of which the delegate has not heard yet, because their offsets are being looked up.
+    package var hasStartingPartitions: Bool { !starting.isEmpty }
+
     public func start() {
         client.track(topics: topics)
         client.observeMetadata(for: self) { [weak self] in self?.metadataChanged() }

@@ -154,9 +154,8 @@ struct ConsumeCommand: ParsableCommand {
                 membership.start = (from ?? .end).position(nowMs: session.eventLoop.wallClockMs)
                 membership.fetching = configuration
                 membership.fetching.offsetReset = membership.start
-                GroupConsumeRun(
-                    session: session, configuration: membership, untilEnd: untilEnd, limit: count, output: output
-                ).start()
+                let run = GroupConsumeRun(session: session, configuration: membership, limit: count, output: output)
+                if untilEnd { run.start(untilEndOf: partitions) } else { run.start() }
             }
         }
         if let failure = decoder?.failure ?? filter?.decoder.schemas?.failure { throw failure }
