@@ -33,10 +33,17 @@ extension BrokerSetting<Int64> {
             about: "Bytes per second that the broker may fetch for follower.replication.throttled.replicas."))
 }
 
+/// The broker only stores this setting. The commands that move partitions write and read it.
+private let throttleBackup = string(
+    "martlet.reassignment.throttled.backup", "", update: .perBroker,
+    about: "Where --throttle of 'martlet cluster' saves the broker's own throttle while partitions move.")
+
 extension BrokerKeys {
-    static let quotas = definitions(
-        .quotaWindowNum, .quotaWindowSizeSeconds, .controllerQuotaWindowNum, .controllerQuotaWindowSizeSeconds,
-        .replicaAlterLogDirsIoMaxBytesPerSecond, .leaderReplicationThrottledRate, .followerReplicationThrottledRate)
+    static let quotas =
+        definitions(
+            .quotaWindowNum, .quotaWindowSizeSeconds, .controllerQuotaWindowNum, .controllerQuotaWindowSizeSeconds,
+            .replicaAlterLogDirsIoMaxBytesPerSecond, .leaderReplicationThrottledRate, .followerReplicationThrottledRate)
+        + [throttleBackup]
 
     static let operations: [ConfigurationKey] = [
         int(

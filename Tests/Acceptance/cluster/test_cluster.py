@@ -16,6 +16,7 @@ from testkit.pages import checkout, code_blocks, run_script
 from testkit.paths import BINARY, ROOT
 from testkit.programs import Program
 from testkit.reserved_ports import reserve_port_range
+from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.skipif(not shutil.which("make"), reason="there is no make")]
 
@@ -164,6 +165,30 @@ def test_a_throttle_is_gone_when_the_move_has_ended_or_is_cancelled(tmp_path, cl
     assert throttles() == [False, False, False] and replicas(cluster, "big") == [[source]]
     assert "moved 1 partition" in call(cluster, *move, "--throttle", "1G")
     assert throttles() == [False, False, False] and replicas(cluster, "big") == [[target]]
+
+
+@pytest.mark.nightly
+def test_a_move_leaves_the_throttles_of_others(cluster):
+    address = f"localhost:{cluster.port}"
+    call(cluster, "topic", "create", "big", "--partitions", "2", "--replication-factor", "1")
+    call(cluster, "cluster", "move", "big", "--to", "1")
+    martlet("produce", "big", "--partition", "0", "-b", address, input=("x" * 10_000 + "\n") * 2_000, status=0)
+    call(cluster, "config", "set", "--broker", "1", "leader.replication.throttled.rate=7000000")
+    call(cluster, "config", "set", "--topic", "big", "leader.replication.throttled.replicas=0:1")
+
+    def throttles():
+        owners = ["--topic", "big"], ["--broker", "1"], ["--broker", "2"]
+        lines = [line for owner in owners for line in call(cluster, "config", "get", "--json", *owner).splitlines()]
+        return [line for line in lines if ".throttled." in line]
+
+    own = throttles()
+    with Program(BINARY, "cluster", "move", "big:0", "--to", "2", "--throttle", "100K", "-b", address):
+        wait_until(lambda: 2 in replicas(cluster, "big")[0])
+    during = throttles()
+    call(cluster, "cluster", "move", "big:1", "--to", "2", "--throttle", "1G")
+    assert throttles() == during != own
+    call(cluster, "cluster", "cancel")
+    assert throttles() == own
 
 
 @pytest.mark.nightly

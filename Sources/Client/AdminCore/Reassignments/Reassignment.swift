@@ -10,6 +10,8 @@ package final class Reassignment {
         case failed(ClientError)
         /// What keeps partitions from arriving at present; both may be empty.
         case waiting(deadBrokers: [Int32], leaderless: [TopicPartition])
+        /// A broker copies for another throttled move too, so the lower rate applies to both.
+        case throttleShared
         case progress(moved: Int, total: Int, copiedBytes: Int64, totalBytes: Int64)
     }
 
@@ -34,8 +36,14 @@ package final class Reassignment {
     private let plan: ReassignmentPlan
     /// How many bytes per second each broker replicates at most; nil for no limit.
     private let bytesPerSecond: Int64?
-    /// Removes the limit.
-    private var unlimiting: [ReassignmentThrottle.Change] = []
+    /// nil before `start`, and once the throttle is released.
+    private var throttle: ReassignmentThrottle?
+    /// How many more polls set the throttle again. Kafka's protocol cannot set it and begin the move in one step:
+    ///
+    /// 1. This command sets the rates.
+    /// 2. Another one ends, sees that nothing moves, and removes them.
+    /// 3. This move begins.
+    private var remainingThrottleChecks = 2
     /// Bytes that have to be replicated, by broker and partition.
     private var transfers: [Int32: [TopicPartition: Int64]] = [:]
     private var hasFailed = false
@@ -57,7 +65,7 @@ package final class Reassignment {
     }
 
     /// Whether the brokers have a limit that this reassignment has set.
-    package var isThrottled: Bool { !unlimiting.isEmpty }
+    package var isThrottled: Bool { bytesPerSecond != nil && !transfers.isEmpty && throttle != nil }
 
     package func start(report: @escaping (Event) -> Void, completion: @escaping AdminCompletion<Outcome>) {
         (self.report, self.completion) = (report, completion)
@@ -69,43 +77,67 @@ package final class Reassignment {
                 transfers[replica, default: [:]][partition] = state.size
             }
         }
-        limit { self.request(moves) }
+        // Without a rate, it only removes what an interrupted command has set for the moves that it follows.
+        let covered = copyingReplicas.filter {
+            bytesPerSecond != nil || plan.before.partitions[$0.partition]?.isMoving == true
+        }
+        let replicas = Dictionary(grouping: covered, by: \.partition).mapValues { $0.map(\.broker) }
+        throttle = ReassignmentThrottle(of: replicas, client: client)
+        let limited = orFail(abandon) { (isShared: Bool) in
+            if isShared { report(.throttleShared) }
+            self.request(moves)
+        }
+        limit(copyingReplicas, completion: limited)
+    }
+
+    /// The replicas that copy records, and those from which they may copy them.
+    private var copyingReplicas: [ThrottledReplica] {
+        followed.flatMap { partition, replicas -> [ThrottledReplica] in
+            let targets = replicas.filter { transfers[$0]?[partition] != nil }
+            guard !targets.isEmpty, let sources = plan.before.partitions[partition]?.inSync else { return [] }
+            return sources.map { ThrottledReplica(side: .leader, partition: partition, broker: $0) }
+                + targets.map { ThrottledReplica(side: .follower, partition: partition, broker: $0) }
+        }
     }
 
     /// Limits how fast the brokers replicate, if that is wanted.
-    private func limit(onSuccess: @escaping () -> Void) {
-        guard let bytesPerSecond, !transfers.isEmpty else { return onSuccess() }
-        let transferred = Set(transfers.values.flatMap(\.keys)).compactMap { partition in
-            plan.before.partitions[partition].map { state in
-                let targets = transfers.filter { $0.value[partition] != nil }.keys.sorted()
-                return (partition, ReassignmentThrottle.Transfer(sources: state.inSync.sorted(), targets: targets))
-            }
-        }
-        let limiting = ReassignmentThrottle.set(
-            bytesPerSecond, for: Dictionary(uniqueKeysWithValues: transferred),
-            running: Set(plan.before.active.map(\.id)))
-        unlimiting = ReassignmentThrottle.undo(limiting)
-        client.admin.settings.apply(limiting[...]) { errors in
-            guard let error = errors.first else { return onSuccess() }
-            self.unlimit { self.completion(.failure(error)) }
+    ///
+    /// - Parameter completion: gets whether a broker shares its rate with another move.
+    private func limit(_ replicas: [ThrottledReplica], completion: @escaping AdminCompletion<Bool>) {
+        guard let bytesPerSecond, let throttle, !replicas.isEmpty else { return completion(.success(false)) }
+        // A command that begins nothing is a repetition, which may give the moves that it follows a higher rate.
+        let begun = Set(plan.moves.map(\.partition))
+        throttle.set(
+            bytesPerSecond, for: replicas, own: begun.isEmpty ? Set(followed.keys) : begun, completion: completion)
+    }
+
+    private func checkThrottle(_ moving: [TopicPartition: OngoingReassignment], completion: @escaping () -> Void) {
+        guard remainingThrottleChecks > 0 else { return completion() }
+        remainingThrottleChecks -= 1
+        limit(copyingReplicas.filter { moving[$0.partition] != nil }) { result in
+            if case .failure(let error) = result, !error.isRetriable { self.fail(error) }
+            completion()
         }
     }
 
     private func unlimit(completion: @escaping () -> Void) {
-        let changes = unlimiting
-        unlimiting = []
-        client.admin.settings.apply(changes[...]) { errors in
+        guard let throttle else { return completion() }
+        self.throttle = nil
+        throttle.release { errors in
             for error in errors { self.fail(error) }
             completion()
         }
     }
+
+    /// Ends before the brokers have accepted a move.
+    private func abandon(with result: Result<Outcome, ClientError>) { unlimit { self.completion(result) } }
 
     private func request(_ moves: [ReassignmentPlan.Move]) {
         guard !moves.isEmpty else { return poll() }
         let targets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, Optional($0.to)) })
         client.admin.reassignments.alter(
             targets,
-            completion: orFail(completion) { outcomes in
+            completion: orFail(abandon) { outcomes in
                 for (partition, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
                     guard case .failure(let error) = outcome else { continue }
                     self.fail(error)
@@ -128,7 +160,8 @@ package final class Reassignment {
             case .failure(let error) where !error.isRetriable: self.completion(.failure(error))
             case .success(let moving) where self.followed.keys.allSatisfy({ moving[$0] == nil }):
                 self.unlimit { self.elect() }
-            case .success(let moving): self.reportObstacles(moving) { self.reportProgress(moving) }
+            case .success(let moving):
+                self.checkThrottle(moving) { self.reportObstacles(moving) { self.reportProgress(moving) } }
             case .failure: self.pollAgain()
             }
         }

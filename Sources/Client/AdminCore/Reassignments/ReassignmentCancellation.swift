@@ -43,17 +43,16 @@ package struct ReassignmentCancellation {
 
     private func cancelMoving(completion: @escaping AdminCompletion<Outcome>) {
         let listed = orFail(completion) { (moving: [TopicPartition: OngoingReassignment]) in
-            let chosen = topics.isEmpty ? Array(moving.keys) : topics.flatMap { $0.chosen(from: moving.keys) }
-            guard !chosen.isEmpty else { return completion(.success(.nothingMoving)) }
-            cancel(Set(chosen), areAll: chosen.count == moving.count, completion: completion)
+            let selected = Set(topics.flatMap { $0.chosen(from: moving.keys) })
+            let chosen = moving.filter { topics.isEmpty || selected.contains($0.key) }.mapValues(\.replicas)
+            guard !chosen.isEmpty else { return unlimit([:]) { completion(.success(.nothingMoving)) } }
+            cancel(chosen, completion: completion)
         }
         client.admin.reassignments.list(completion: listed)
     }
 
-    /// - Parameter areAll: whether no other partition is moving.
-    private func cancel(_ partitions: Set<TopicPartition>, areAll: Bool, completion: @escaping AdminCompletion<Outcome>)
-    {
-        let targets = Dictionary(uniqueKeysWithValues: partitions.map { ($0, [Int32]?.none) })
+    private func cancel(_ replicas: [TopicPartition: [Int32]], completion: @escaping AdminCompletion<Outcome>) {
+        let targets = replicas.mapValues { _ in [Int32]?.none }
         let altered = orFail(completion) { (outcomes: [TopicPartition: Result<Void, ClientError>]) in
             var hasFailed = false
             for (partition, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
@@ -66,21 +65,18 @@ package struct ReassignmentCancellation {
                     report(.failed(error))
                 }
             }
-            unlimit(partitions, areAll: areAll) { completion($0.map { .finished(hadFailures: hasFailed) }) }
+            unlimit(replicas) { completion(.success(.finished(hadFailures: hasFailed))) }
         }
         client.admin.reassignments.alter(targets, completion: altered)
     }
 
-    /// Removes the limits of the topics, and those of the brokers if nothing else is moving.
-    private func unlimit(_ partitions: Set<TopicPartition>, areAll: Bool, completion: @escaping AdminCompletion<Void>) {
-        let described = orFail(completion) { (brokers: [RegisteredBroker]) in
-            let running = areAll ? brokers.filter { !$0.isFenced }.map(\.id) : []
-            let changes = ReassignmentThrottle.remove(topics: partitions.map(\.topic), brokers: running)
-            client.admin.settings.apply(changes[...]) { errors in
-                for error in errors { report(.failed(error)) }
-                completion(.success(()))
-            }
+    /// Asks all brokers, because a move may have ended after its command was interrupted, and left its rates behind.
+    private func unlimit(_ replicas: [TopicPartition: [Int32]], completion: @escaping () -> Void) {
+        let throttle = ReassignmentThrottle(
+            of: replicas, furtherBrokers: Array(client.metadata.brokers.keys), client: client)
+        throttle.release { errors in
+            for error in errors { report(.failed(error)) }
+            completion()
         }
-        client.admin.cluster.describeBrokers(completion: described)
     }
 }

@@ -8,7 +8,7 @@ struct ClusterCancelCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "cancel", abstract: "Stop moving partitions: they keep the replicas that they had",
-            discussion: "Limits that --throttle has set are removed.",
+            discussion: "Limits that --throttle has set are removed, unless another move needs them.",
             examples: [
                 Example("stop all moves", "martlet cluster cancel"),
                 Example("stop moving one topic", "martlet cluster cancel orders"),

@@ -131,6 +131,9 @@ struct ReassignmentRun {
                     "there is no leader to replicate \(named(offline.map(\.description))) from ('\(command)' says why)")
             }
             notice.show(reasons, clearing: progress)
+        case .throttleShared:
+            session.terminal.writeError(
+                "note: another throttled move uses these brokers; the lower rate applies to both\n")
         case .progress(let moved, let total, let replicatedBytes, let totalBytes):
             progress.show(
                 "\(grouped(moved)) of \(counted(total, "partition")) moved, \(byteCountText(replicatedBytes)) of "

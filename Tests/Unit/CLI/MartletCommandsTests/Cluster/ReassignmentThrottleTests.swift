@@ -8,33 +8,93 @@ import Testing
 
 /// `martlet cluster move --throttle`.
 struct CopyLimitTests {
-    private func settings(_ change: ReassignmentThrottle.Change) -> [String: String?] {
-        Dictionary(uniqueKeysWithValues: change.settings.map { ($0.name, $0.value) })
+    private var state = ThrottleState(brokers: [1: .init(), 2: .init(), 3: .init()])
+    private let leaders = ThrottleState.List(topic: "orders", side: .leader)
+    private let followers = ThrottleState.List(topic: "orders", side: .follower)
+
+    private var leaderRates: [Int64?] { [1, 2, 3].map { state.brokers[$0]?.rates[.leader] } }
+
+    private func partition(_ index: Int32) -> TopicPartition { TopicPartition(topic: "orders", partition: index) }
+
+    private mutating func make(_ changes: [ThrottleState.Change]) {
+        for change in changes {
+            switch change {
+            case .set(let id, var broker):
+                broker.backup = broker.backup.map { ThrottleBackup(text: $0.text, broker: id) }
+                state.brokers[id] = broker
+            case .append(let entries, let list): state.lists[list, default: []].formUnion(entries)
+            case .subtract(let entries, let list): state.lists[list]?.subtract(entries)
+            case .delete(let list): state.lists[list] = nil
+            }
+        }
     }
 
-    @Test func sourcesAndNewReplicasAreNamed() {
-        let changes = ReassignmentThrottle.set(
-            5_000,
-            for: [
-                TopicPartition(topic: "orders", partition: 0): .init(sources: [1, 2], targets: [3]),
-                TopicPartition(topic: "orders", partition: 1): .init(sources: [2], targets: [3, 4]),
-                TopicPartition(topic: "bills", partition: 7): .init(sources: [5], targets: [1]),
-            ], running: [1, 2, 3, 4])
-        #expect(
-            changes.map(\.owner) == [.topic("bills"), .topic("orders"), .broker(1), .broker(2), .broker(3), .broker(4)])
-        #expect(
-            settings(changes[1]) == [
-                "leader.replication.throttled.replicas": "0:1,0:2,1:2",
-                "follower.replication.throttled.replicas": "0:3,1:3,1:4",
-            ])
-        #expect(
-            settings(changes[2]) == [
-                "leader.replication.throttled.rate": "5000", "follower.replication.throttled.rate": "5000",
-            ])
-        let undone = ReassignmentThrottle.undo(changes)
-        #expect(undone.map(\.owner) == changes.map(\.owner))
-        #expect(undone.allSatisfy { $0.settings.allSatisfy { $0.value == nil } })
-        #expect(undone == ReassignmentThrottle.remove(topics: ["orders", "bills"], brokers: [1, 2, 3, 4]))
+    /// Begins a move from broker 1.
+    private mutating func begin(_ index: Int32, to target: Int32, rate: Int64) {
+        let moved = partition(index)
+        let replicas = [
+            ThrottledReplica(side: .leader, partition: moved, broker: 1),
+            ThrottledReplica(side: .follower, partition: moved, broker: target),
+        ]
+        let foreign = state.foreignEntries(among: [moved: [1, target]])
+        make(state.changes(toThrottle: replicas, bytesPerSecond: rate, own: [moved], keeping: foreign))
+        state.moving[moved] = [1, target]
+    }
+
+    private mutating func end(_ index: Int32) {
+        let replicas = state.moving.removeValue(forKey: partition(index)) ?? []
+        make(state.changes(toRelease: [partition(index): replicas]))
+    }
+
+    @Test mutating func aMoveNeitherRaisesNorEndsTheThrottleOfAnother() {
+        let before = state.brokers
+        begin(0, to: 2, rate: 100)
+        begin(1, to: 3, rate: 900)
+        #expect(state.lists == [leaders: ["0:1", "1:1"], followers: ["0:2", "1:3"]])
+        #expect(leaderRates == [100, 100, 900])
+        end(1)
+        #expect(state.lists == [leaders: ["0:1"], followers: ["0:2"]])
+        #expect(leaderRates == [100, 100, nil])
+        end(0)
+        #expect(state.lists.isEmpty)
+        #expect(state.brokers == before)
+    }
+
+    @Test mutating func theLastMoveRestoresTheOperatorsThrottle() {
+        state.brokers[1]?.rates = [.leader: 7]
+        state.lists = [leaders: ["0:1", "5:1"], followers: ["*"]]
+        let before = state
+        begin(0, to: 2, rate: 100)
+        begin(1, to: 2, rate: 50)
+        #expect(state.lists[followers] == ["*"])
+        end(0)
+        #expect(leaderRates == [50, 50, nil])
+        end(1)
+        #expect(state.lists == before.lists)
+        #expect(state.brokers == before.brokers)
+    }
+
+    @Test mutating func aRepetitionRaisesTheRateAndARateSetByHandStays() {
+        begin(0, to: 2, rate: 100)
+        begin(0, to: 2, rate: 900)
+        #expect(leaderRates == [900, 900, nil])
+        state.brokers[2]?.rates[.leader] = 7
+        end(0)
+        #expect(leaderRates == [nil, 7, nil])
+        #expect(state.lists.isEmpty)
+    }
+
+    @Test mutating func theEndOfAMoveWithoutAThrottleRemovesNothing() {
+        state.brokers[1]?.rates = [.leader: 7]
+        state.lists = [leaders: ["0:1"]]
+        #expect(state.changes(toRelease: [partition(0): [1, 2]]).isEmpty)
+    }
+
+    @Test mutating func theEntryOfADeadBrokerIsRemoved() {
+        begin(0, to: 2, rate: 100)
+        state.brokers[2] = nil
+        end(0)
+        #expect(state.lists.isEmpty)
     }
 
     @Test(arguments: [("1", 1), ("500K", 512_000), ("50M", 50 << 20), ("2G", 2 << 30)] as [(String, Int64)])
