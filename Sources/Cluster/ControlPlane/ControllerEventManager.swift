@@ -3,6 +3,7 @@ import MartletBytes
 import MartletConfiguration
 import MartletController
 import MartletKafkaProtocol
+import MartletLogging
 import MartletMetadata
 import MartletPartitions
 import MartletQuotas
@@ -38,6 +39,11 @@ final class ControllerEventManager {
     ///   - completion: receives whether that succeeded.
     func bootstrap(isShared: Bool, hasGrown: Bool = false, completion: @escaping (Bool) -> Void) {
         decide { controller, random in
+            if let pattern = controller.overruledExemption {
+                Logger(label: "controller").warning(
+                    "removing the stored martlet.topic.policy.exempt.pattern, which would lift this broker's own rules",
+                    metadata: ["pattern": "\(pattern)"])
+            }
             let records =
                 controller.bootstrap(isShared: isShared, hasGrown: hasGrown).records
                 + controller.initialUsers(using: &random)

@@ -24,6 +24,12 @@ extension Controller {
         try topicPolicy.check(.creation(partitions: partitions, replicas: replicas, retention: retention), of: name)
     }
 
+    /// The stored `exempt.pattern`, if it would lift a rule of this broker's own settings. `bootstrap` removes it.
+    public var overruledExemption: String? {
+        guard configuration.settings.ruleWithoutExemption != nil else { return nil }
+        return image.configuration(of: .allBrokers)[BrokerSetting.topicPolicyExemptPattern.name]
+    }
+
     /// The records that bring the rules of this broker's own settings into force at its start.
     ///
     /// A cluster stores them, since any of its brokers may decide. A broker that is alone removes the stored values that
@@ -33,6 +39,9 @@ extension Controller {
         for key in BrokerKeys.topicPolicy {
             guard let own = configuration.settings.written[key.name] else { continue }
             update.set(key.name, of: .allBrokers, to: isShared ? own.text : nil)
+        }
+        if overruledExemption != nil {
+            update.set(BrokerSetting.topicPolicyExemptPattern.name, of: .allBrokers, to: nil)
         }
         return update.records
     }

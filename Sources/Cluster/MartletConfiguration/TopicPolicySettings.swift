@@ -1,6 +1,15 @@
 import MartletTextFormats
 
 extension BrokerSettings {
+    /// The name of a rule for topics in these settings that a stored `exempt.pattern` would lift. It is nil if there is none,
+    /// or if these settings have a pattern of their own, which replaces the stored one.
+    public var ruleWithoutExemption: String? {
+        guard written[BrokerSetting.topicPolicyExemptPattern.name] == nil else { return nil }
+        let undeletable = BrokerSetting.topicPolicyUndeletablePattern.name
+        let liftable = BrokerKeys.topicPolicy.map(\.name).filter { $0 != undeletable }
+        return liftable.first { written[$0]?.text.isEmpty == false }
+    }
+
     /// Returns a problem for each lower bound of the rules for topics that is above its upper bound.
     func checkTopicPolicy() -> [ConfigurationProblem] {
         let pairs: [(minimum: BrokerSetting<Int64?>, maximum: BrokerSetting<Int64?>)] = [
@@ -44,10 +53,7 @@ extension LiveSettings {
     private func checkExemption(before: LiveSettings) throws(SettingRefusal) {
         let exemption = BrokerSetting.topicPolicyExemptPattern.name
         let isNew = cluster[exemption] != nil && cluster[exemption] != before.cluster[exemption]
-        guard isNew, settings.written[exemption] == nil else { return }
-        let undeletable = BrokerSetting.topicPolicyUndeletablePattern.name
-        let liftable = BrokerKeys.topicPolicy.map(\.name).filter { $0 != undeletable }
-        guard let own = liftable.first(where: { settings.written[$0] != nil }) else { return }
+        guard isNew, let own = settings.ruleWithoutExemption else { return }
         throw SettingRefusal(
             message: "this broker was started with \(own), so \(exemption) belongs in its settings too")
     }

@@ -299,6 +299,15 @@ private func source(_ name: String, partitions: Int32 = 1, replicas: Int16 = 1, 
         #expect(try cluster.code(ofCreating: topic("a", partitions: 10)) == .none)
     }
 
+    @Test(arguments: [false, true]) func aStoredExemptionDoesNotLiftABrokersOwnRule(isShared: Bool) throws {
+        var cluster = try isShared ? TestCluster.ruled(by: [:]) : TestCluster()
+        try cluster.add(rules: ["max.partitions": "2", "exempt.pattern": ".*"])
+        try cluster.restart(settings: [(key("undeletable.pattern"), "ledger")])
+        #expect(try cluster.code(ofCreating: topic("a", partitions: 3)) == .none)
+        try cluster.restart(settings: [(key("max.partitions"), "2")])
+        #expect(try cluster.code(ofCreating: topic("b", partitions: 3)) == .policyViolation)
+    }
+
     @Test func whatCannotBeSetAtRunTime() throws {
         var cluster = try TestCluster.ruled(by: ["max.partitions": "2"])
         let before = cluster.image
