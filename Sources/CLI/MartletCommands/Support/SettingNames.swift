@@ -6,7 +6,7 @@ import MartletKafkaClientCore
 
 extension SettingsOwner {
     /// The names of the settings that this owner can have. Empty if only the broker knows them.
-    private var knownSettings: [String] {
+    var knownSettings: [String] {
         switch self {
         case .topic: TopicKey.allCases.map(\.name)
         case .group: GroupKey.all.map(\.name)
@@ -31,8 +31,7 @@ extension ClusterSession {
         terminal.writeError("\(suggestion)\n")
     }
 
-    /// Prints what was changed, and suggests similar names: brokers accept unknown names for their own settings, and
-    /// unset any name.
+    /// Prints what was changed, and suggests similar names: brokers accept unknown names for their own settings.
     func report(_ changes: [SettingOverride], of resource: SettingsOwner, _ output: OutputOptions) {
         write(changes.map { $0.report(for: resource, output) }.joined())
         guard let suggestion = resource.suggestion(for: changes.map(\.name)) else { return }

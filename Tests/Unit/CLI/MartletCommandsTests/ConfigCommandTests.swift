@@ -59,15 +59,22 @@ struct ConfigCommandTests {
     @Test(arguments: [
         (["config", "set", "--topic", "orders", "retention.m=5000"], 1),
         (["config", "get", "--topic", "orders", "retention.m"], 1),
-        (["config", "unset", "--topic", "orders", "retention.m"], 0),
+        (["config", "unset", "--topic", "orders", "retention.m"], 1),
         (["topic", "create", "other", "--config", "retention.m=1"], 1),
         (["topic", "alter", "orders", "--config", "retention.m=1"], 1),
-        (["topic", "alter", "orders", "--unset", "retention.m"], 0),
+        (["topic", "alter", "orders", "--unset", "retention.m"], 1),
     ])
     func aMisspeltSettingOfATopicGetsASuggestion(arguments: [String], status: Int) throws {
         #expect(try martlet("topic", "create", "orders").status == 0)
         let refused = try Program.run(arguments + ["--bootstrap", broker.bootstrap])
         #expect(Int(refused.status) == status && refused.errors.hasSuffix("Did you mean retention.ms?\n"), "\(refused)")
+    }
+
+    @Test func removingASettingFromTheWrongOwnerIsWarnedOf() throws {
+        #expect(try martlet("config", "set", "--broker", "default", "log.retention.ms=7000").status == 0)
+        let missed = try martlet("config", "unset", "--broker", "4", "log.retention.ms")
+        #expect(missed.errors.contains("its value comes from DYNAMIC_DEFAULT_BROKER_CONFIG"), "\(missed)")
+        #expect(try martlet("config", "unset", "--broker", "default", "log.retention.ms").errors.isEmpty)
     }
 
     @Test func misspeltSettingsOfBrokersAndGroupsGetSuggestions() throws {

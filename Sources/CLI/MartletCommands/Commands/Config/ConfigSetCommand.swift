@@ -49,6 +49,8 @@ struct ConfigSetCommand: ParsableCommand {
             let level = isOfLogger ? try? LogLevelArgument(argument: setting.value) : nil
             return SettingOverride(name: setting.key, value: level?.kafkaName ?? setting.value)
         }
-        try ClusterSession.run(connection) { session in session.alter(target.resource, changes, output) }
+        try ClusterSession.run(connection) { session in
+            session.alter(target.resource, changes, output) { session.finish() }
+        }
     }
 }

@@ -24,6 +24,8 @@ struct ConfigUnsetCommand: ParsableCommand {
 
     func run() throws {
         let changes = keys.map { SettingOverride(name: $0, value: nil) }
-        try ClusterSession.run(connection) { session in session.alter(target.resource, changes, output) }
+        try ClusterSession.run(connection) { session in
+            session.alter(target.resource, changes, output) { session.finish() }
+        }
     }
 }

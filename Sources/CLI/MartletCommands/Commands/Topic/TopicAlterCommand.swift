@@ -45,17 +45,7 @@ struct TopicAlterCommand: ParsableCommand {
             + unset.map { SettingOverride(name: $0, value: nil) }
         try ClusterSession.run(connection) { session in
             guard !changes.isEmpty else { return addPartitions(session) }
-            let resource = SettingsOwner.topic(topic)
-            session.admin.settings.alter(of: resource, changes) { result in
-                switch result {
-                case .failure(let error):
-                    session.report(error, changing: changes.map(\.name), of: resource)
-                    session.finish(.failure)
-                case .success:
-                    session.report(changes, of: resource, output)
-                    addPartitions(session)
-                }
-            }
+            session.alter(.topic(topic), changes, output) { addPartitions(session) }
         }
     }
 

@@ -1,4 +1,5 @@
 import MartletAdminCore
+import MartletConfiguration
 import MartletHTTPServer
 import MartletKafkaClientCore
 import MartletKafkaMessages
@@ -82,6 +83,10 @@ enum TopicEndpoints {
         let count = try parameters.integer("partitions", in: Int32(1)...10_000)
         guard !changes.isEmpty || count != nil else {
             throw Problem(.badRequest, detail: "give 'config' or 'partitions'")
+        }
+        // The brokers refuse to set an unknown name, but report success for its removal.
+        if let unknown = changes.first(where: { $0.value == nil && TopicKey(rawValue: $0.name) == nil }) {
+            throw Problem(.badRequest, detail: "a topic has no setting '\(unknown.name)'")
         }
         let addPartitions = call.onSuccess { (_: Void) in
             guard let count else { return call.respond(.noContent) }
