@@ -262,7 +262,7 @@ let clusterTargets: [Target] = [
         "Cluster/Controller",
         [
             "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Metadata", "Mirroring", "RegularExpressions", "SASL", "TextFormats",
+            "MartletConfiguration", "Metadata", "Mirroring", "Networking", "RegularExpressions", "SASL", "TextFormats",
         ]),
     tests(
         "Cluster/Controller",
@@ -291,7 +291,7 @@ let clusterTargets: [Target] = [
 /// The broker.
 let serverTargets: [Target] = [
     library("Server/Authorization", ["Bytes", "KafkaMessages", "KafkaProtocol", "Metadata", "Networking"]),
-    library("Server/Quotas", ["Bytes", "Metadata"]),
+    library("Server/Quotas", ["Bytes", "Metadata", "Networking"]),
     tests("Server/Quotas", ["Bytes", "Metadata"]),
     library("Server/Coordination", ["Bytes", "KafkaProtocol", "MartletCollections"]),
     tests("Server/Coordination", ["Bytes", "KafkaProtocol"]),
@@ -511,7 +511,7 @@ let clientTargets: [Target] = [
             "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring",
             "PlainText", "Runtime", "SASL", "TextFormats",
         ]),
-    library("Client/Declarations", ["Authorization", "Bytes", "MartletConfiguration", "Metadata"]),
+    library("Client/Declarations", ["Authorization", "Bytes", "MartletConfiguration", "Metadata", "Networking"]),
     tests("Client/Declarations", ["Authorization", "Bytes", "Metadata"]),
     library(
         "Client/MartletClient",
@@ -567,7 +567,7 @@ let cliTargets: [Target] = [
     tests("CLI/ArgumentParsing"),
     library(
         "CLI/DeclarationFiles",
-        ["AdminCore", "ArgumentParsing", "Authorization", "Bytes", "Declarations", "Metadata", "Networking", "YAML"]),
+        ["AdminCore", "ArgumentParsing", "Authorization", "Bytes", "Declarations", "Metadata", "YAML"]),
     tests("CLI/DeclarationFiles", ["Authorization", "Bytes", "Declarations", "Metadata", "YAML"]),
     library(
         "CLI/CommandSession",

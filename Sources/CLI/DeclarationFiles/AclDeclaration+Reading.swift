@@ -2,7 +2,6 @@ import MartletAuthorization
 import MartletBytes
 import MartletDeclarations
 import MartletMetadata
-import MartletNetworking
 import MartletYAML
 
 extension AclDeclaration {
@@ -19,30 +18,27 @@ extension AclDeclaration {
         let permission =
             try fields.choice("permission", among: ["allow": AclPermission.allow, "deny": .deny]) ?? .allow
         let roles = try Self.roles(in: fields)
-        let host = try Self.host(in: fields)
+        let host = Name(try fields.name("host") ?? "*")
         let presence = try fields.presence()
-        if presence == .present, principal.hasSpaceBeforeName {
-            throw fields.error(at: "principal", "principal must have no space before the name")
+        if presence == .present, let misspelling = Misspelling(of: principal), misspelling.forbids(permission) {
+            throw fields.error(at: "principal", "this principal would match nobody. \(misspelling)")
         }
         var rules: Set<AclBinding> = []
         for (key, resource) in try Self.resources(in: fields) {
+            let ofResource: [AclBinding]
             do throws(InvalidGrant) {
-                rules.formUnion(try AclBinding.rules(permission, to: principal, roles: roles, on: resource, host: host))
+                ofResource = try AclBinding.rules(permission, to: principal, roles: roles, on: resource, host: host)
+                    .map(\.portable)
             } catch {
                 throw fields.error(at: key, error.description)
             }
-            if presence == .present, resource.type == .topic, !Self.canMatchTopic(resource.name.text) {
-                throw fields.error(at: key, "no topic can have this name; a list is written as [a, b]")
+            if presence == .present, let objection = AclBinding.objection(to: ofResource) {
+                throw fields.error(at: key, objection)
             }
+            rules.formUnion(ofResource)
             guard rules.count <= maximumRules else { throw fields.error(at: key, "the file has too many rules") }
         }
         self.init(line: fields.line, presence: presence, rules: rules)
-    }
-
-    /// Without this check, `topics: a, b` would deny the topic "a, b", and leave both topics open.
-    private static func canMatchTopic(_ pattern: String) -> Bool {
-        let example = pattern.hasSuffix("*") ? pattern.dropLast() + "a" : pattern
-        return TopicName.problem(with: example) == nil
     }
 
     private static func roles(in fields: Fields) throws(YAMLError) -> [AclRole] {
@@ -56,16 +52,6 @@ extension AclDeclaration {
         }
         guard !roles.isEmpty else { throw fields.error(at: "role", "an ACL needs the key role") }
         return roles
-    }
-
-    /// The address in Java's spelling, which Kafka needs; a subnet; or `*`.
-    private static func host(in fields: Fields) throws(YAMLError) -> Name {
-        guard let text = try fields.name("host"), text != "*" else { return "*" }
-        if Subnet(text) != nil { return Name(text) }
-        guard let spelling = SocketAddress(text, port: 0)?.hostSpellings.last else {
-            throw fields.error(at: "host", "host must be an IP address, or a subnet such as 10.0.0.0/8")
-        }
-        return Name(spelling)
     }
 
     private static func resources(in fields: Fields) throws(YAMLError) -> [(key: String, resource: Resource)] {

@@ -1,3 +1,4 @@
+import MartletAuthorization
 import MartletDeclarations
 import MartletMetadata
 import MartletYAML
@@ -24,7 +25,7 @@ extension Declarations {
 
         try refuseDuplicates(topics.map { ($0.name, $0.line) }, "this topic is declared")
         try refuseDuplicates(users.map { ($0.name, $0.line) }, "this user is declared")
-        try refuseDuplicates(quotas.map { ($0.entity, $0.line) }, "this quota is declared")
+        try refuseDuplicates(quotas.map { ($0.entity.canonical, $0.line) }, "this quota is declared")
         try refuseDuplicates(acls.map { ($0.rules, $0.line) }, "these rules are declared")
         // Brokers refuse the second of such topics, but only once the first exists, so no dry run would show it.
         let metricNames = topics.filter { $0.presence == .present }.map { ($0.name.replacing(".", with: "_"), $0.line) }
@@ -37,7 +38,7 @@ extension Declarations {
         for node in nodes {
             let declaration = try AclDeclaration(node, maximumRules: rulesLeft)
             rulesLeft -= declaration.rules.count
-            for rule in declaration.rules {
+            for rule in declaration.rules.map(\.canonical) {
                 let first = firstDeclarations[rule] ?? declaration
                 guard first.presence == declaration.presence else {
                     throw YAMLError(line: node.line, "one of these rules is \(first.presence) in line \(first.line)")

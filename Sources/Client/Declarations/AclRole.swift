@@ -67,6 +67,12 @@ extension AclBinding {
         }
         return operations.map { AclBinding(permission, principal, $0, pattern, host: host) }
     }
+
+    /// Why the rules for one resource are not added; nil if they are. It is enough that one of several roles applies to it.
+    package static func objection(to rules: [AclBinding]) -> String? {
+        guard rules.allSatisfy({ $0.objection != nil }), let rule = rules.first else { return nil }
+        return rule.objection.map { "the rule to \(rule.text) would match nothing. \($0)" }
+    }
 }
 
 extension Principal {
@@ -76,7 +82,4 @@ extension Principal {
         guard principal.type == "User" || principal.type == "Group", !principal.name.isEmpty else { return nil }
         self = principal
     }
-
-    /// Whether it was written like `User: a`. A denial for that would be for the user " a", and so deny nobody.
-    package var hasSpaceBeforeName: Bool { name.text.hasPrefix(" ") }
 }

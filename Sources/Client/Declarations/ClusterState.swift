@@ -35,6 +35,8 @@ package struct ClusterState: Sendable {
     package var topics: [String: Topic] = [:]
     /// The declared users who exist.
     package var users: [Name: Password] = [:]
+    /// All users who have a password; nil if they were not read.
+    package var userNames: Set<Name>?
     package var quotas: [ClientQuotaEntity: [String: Double]] = [:]
     /// All rules, and the settings that decide where no rule does. It has no rules unless users or ACLs are declared.
     package var authorizer = Authorizer(AclsImage())

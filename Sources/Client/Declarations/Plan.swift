@@ -15,11 +15,18 @@ package struct Plan: Equatable, Sendable {
         package let reason: String
     }
 
+    /// Why a declaration may not have the effect that its author expects.
+    package struct Warning: Hashable, Sendable {
+        package let line: Int
+        package let reason: String
+    }
+
     /// In the order in which they are to be made.
     package internal(set) var changes: [Change] = []
     package internal(set) var leftovers: [Leftover] = []
     /// If there is one, no change may be made.
     package internal(set) var obstacles: [Obstacle] = []
+    package internal(set) var warnings: [Warning] = []
 
     /// The risks of all changes.
     package var risks: Set<Risk> { Set(changes.flatMap(\.risks)) }

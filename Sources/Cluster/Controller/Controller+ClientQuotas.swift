@@ -2,6 +2,7 @@ import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletNetworking
 
 extension Controller {
     /// The quotas of users and clients, and those of addresses.
@@ -119,12 +120,10 @@ extension Controller {
 
     /// Whether the text is a numeric IP address. Kafka also resolves host names, but then a decision would wait for the
     /// network.
+    ///
+    /// Earlier versions have stored texts such as `1:2`. Those pass, so that their quotas can be removed.
     private func isAddress(_ text: String) -> Bool {
-        if text.contains(":") {
-            let groups = text.split(separator: ":", omittingEmptySubsequences: false)
-            return groups.count <= 8 && groups.allSatisfy { $0.count <= 4 && $0.allSatisfy(\.isHexDigit) }
-        }
-        let numbers = text.split(separator: ".", omittingEmptySubsequences: false)
-        return numbers.count == 4 && numbers.allSatisfy { UInt8($0) != nil }
+        let entity = ClientQuotaEntity([ClientQuotaEntity.Part(kind: .address, name: Name(text))])
+        return SocketAddress(text, port: 0) != nil || !image.quotas(of: entity).isEmpty
     }
 }

@@ -59,6 +59,7 @@ extension BrokerSettings {
             let message = "has no effect \(withoutAuthorizer): every client may do everything"
             warnings.append(problem(with: .superUsers, message: message))
         }
+        warnings += unmatchableNames(in: self)
         if self[.securityAcceptOpen] {
             let message = "lets data that was secured be served without logins or ACLs: remove it after this start"
             warnings.append(problem(with: .securityAcceptOpen, message: message))

@@ -76,6 +76,11 @@ extension ResourcePattern {
         self.init(type, Name(isPrefix ? String(text.dropLast()) : text), isPrefix ? .prefixed : .literal)
     }
 
+    /// A resource that the pattern covers, and that no narrower pattern covers.
+    ///
+    /// The prefix itself would not do. If `orders*` is replaced by `orders`, that name keeps a rule, but `orders.cards` has none.
+    public var sampleResource: Resource { Resource(type, name.text + (kind == .prefixed ? "\0" : "")) }
+
     /// The name; a prefix has `*` at its end.
     public var text: String { kind == .prefixed ? "\(name)*" : name.text }
 }

@@ -1,5 +1,6 @@
 public import MartletBytes
 public import MartletMetadata
+import MartletNetworking
 
 /// The quotas of clients and addresses, for fast look-ups. A table never changes: new quotas make a new table.
 public struct QuotaTable: Sendable {
@@ -25,7 +26,10 @@ public struct QuotaTable: Sendable {
     public init(_ image: ClusterImage) {
         for (entity, values) in image.allClientQuotas {
             if let address = entity[.address] {
-                connectionRates[Part(address.name)] = values["connection_creation_rate"]
+                guard let rate = values["connection_creation_rate"] else { continue }
+                // Each spelling of an address is an entity of its own. The lowest of their quotas applies.
+                let part = Part(address.name.map { Name(canonicalHost($0.text)) })
+                connectionRates[part] = min(rate, connectionRates[part] ?? rate)
                 continue
             }
             let scope = Scope(
@@ -58,7 +62,7 @@ public struct QuotaTable: Sendable {
 
     /// How many connections per second an address may make; nil if there is no limit.
     ///
-    /// - Parameter address: a numeric IP address.
+    /// - Parameter address: the `hostText` of a client.
     public func connectionRate(of address: String) -> Double? {
         connectionRates[.named(Name(address))] ?? connectionRates[.others]
     }

@@ -24,6 +24,17 @@ public struct Subnet: Sendable {
         let ignored = network.count - prefixLength
         return bits.isIPv6 == network.isIPv6 && bits.value >> ignored == network.value >> ignored
     }
+
+    /// The range without the ignored bits; for a range of one address, that address.
+    var canonicalText: String {
+        let ignored = network.count - prefixLength
+        let bits = (network.value >> ignored) << ignored
+        let host: SocketAddress.Host =
+            network.isIPv6
+            ? .v6(high: UInt64(bits >> 64), low: UInt64(truncatingIfNeeded: bits), scope: 0) : .v4(UInt32(bits))
+        let first = SocketAddress(host: host, port: 0).hostText
+        return ignored == 0 ? first : "\(first)/\(prefixLength)"
+    }
 }
 
 /// An IP address as a number.

@@ -310,6 +310,15 @@ def test_each_right_to_a_topic_opens_only_its_operations(api, admin, name):
     assert refusal(admin.delete, "/acls", **rule) == 404
 
 
+def test_a_name_that_misses_is_no_success(admin, name):
+    for host in "::1", "0:0:0:0:0:0:0:1":
+        rule = grant(admin, name, "read", name, host=host)
+    admin.delete("/acls", **rule)
+    assert refusal(admin.post, "/acls", **rule | {"permission": "deny", "principal": f"{name}, eve"}) == 400
+    assert admin.items("/acls", filter=name) == []
+    assert refusal(admin.call, "PATCH", f"/topics/{name}", config={"retention.m": None}) == 400
+
+
 def test_jobs_need_both_rights_and_a_receipt_gives_none(api, admin, name):
     user, path = api.basic(name), f"/topics/{name}"
     jobs = []

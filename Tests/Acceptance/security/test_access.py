@@ -81,6 +81,38 @@ def test_a_denial_with_a_space_before_the_name_is_refused(broker):
     assert "eve" not in call(broker, "acl list")
 
 
+def store_rules(broker, hosts, permission):
+    """Stores rules for bob as Kafka's tools do, without a check."""
+    call(broker, "acl grant ANONYMOUS admin --cluster")
+    rule = {"resourceType": 2, "resourceName": "t", "principal": "User:bob", "operation": 3}
+    creations = [rule | {"host": host, "permissionType": {"deny": 2, "allow": 3}[permission]} for host in hosts]
+    Request("CreateAcls", 3, creations=creations).done(Peer(broker))
+
+
+def test_a_grant_is_revoked_however_its_host_is_spelled(broker):
+    store_rules(broker, ["::1", "0:0:0:0:0:0:0:1", "::ffff:10.0.0.7", "example.com", "*"], "allow")
+    done = run(broker, "acl revoke bob reader t")
+    assert done.returncode == 0 and "User:bob still has access" in done.stderr
+    for host in "::1", "10.0.0.7", "example.com":
+        call(broker, f"acl revoke bob reader t --host {host}")
+    assert call(broker, "acl list bob") == ""
+
+
+def test_revoking_a_denial_that_never_matched_keeps_its_replacement(broker):
+    store_rules(broker, ["::ffff:10.0.0.7", "10.0.0.7"], "deny")
+    call(broker, "acl revoke --deny bob reader t --host ::ffff:10.0.0.7")
+    assert json.loads(call(broker, "acl list bob --json"))["host"] == "10.0.0.7"
+
+
+def test_a_denial_of_nobody_is_refused_or_warned_of(broker):
+    for arguments in "alice,bob reader t", "'Group:*' reader t", "alice reader s,t", "alice reader --group a,b":
+        assert run(broker, f"acl deny {arguments}").returncode == 2, arguments
+    assert call(broker, "acl list") == ""
+    assert "super.users" in run(broker, "acl deny admin reader t").stderr
+    denial = "acls: [{principal: Alice, permission: deny, role: reader, topics: t}]\n"
+    assert "there is no user 'Alice'" in run(broker, "apply -", stdin=denial).stderr
+
+
 def test_kafkas_filters_leave_subjects_alone_and_doctor_finds_rules_that_match_nothing(broker):
     call(broker, "acl grant ANONYMOUS admin --cluster --subject 'com.shop.*'")
     mistake = {

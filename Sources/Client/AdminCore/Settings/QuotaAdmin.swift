@@ -1,6 +1,7 @@
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletRuntime
 import MartletTextFormats
 
 /// A part of what a quota holds for. A user and a client id may stand together; an address stands alone.
@@ -49,6 +50,16 @@ public struct QuotaAdmin {
                     }
                     return .success((response.entries ?? []).map(DescribedQuotas.init))
                 })
+        }
+    }
+
+    /// Like `describe`, with origins. It finds an address in each spelling, which the brokers store as entities of their own.
+    package func find(_ entity: QuotaEntity, completion: @escaping AdminCompletion<[DescribedQuotas]>) {
+        guard let address = entity.canonicalAddress else {
+            return describe(of: entity, includesOrigins: true, completion: completion)
+        }
+        describe(of: [:], includesOrigins: true) { result in
+            completion(result.map { all in all.filter { $0.entity.canonicalAddress == address } })
         }
     }
 
@@ -104,6 +115,11 @@ extension DescribedQuotas {
 }
 
 extension QuotaEntity {
+    fileprivate var canonicalAddress: String? {
+        guard case let address?? = self[.ip] else { return nil }
+        return canonicalHost(address)
+    }
+
     package var json: JSON {
         .object(
             QuotaEntityKind.allCases.compactMap { kind in self[kind].map { JSON.Member(kind.rawValue, .nullable($0)) } }

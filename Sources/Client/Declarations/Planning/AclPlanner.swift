@@ -14,20 +14,21 @@ struct AclPlanner {
                 let reason = "only brokers of Martlet have ACLs for subjects"
                 plan.obstacles.append(Plan.Obstacle(line: declaration.line, reason: reason))
             }
-            for rule in declaration.rules.subtracting(declared).sorted() {
-                let exists = cluster.authorizer.acls.contains(rule)
-                let isOwn = exists && !cluster.mirrored.contains(.acl(rule))
-                if declaration.presence == .present, !isOwn {
+            let isAbsent = declaration.presence == .absent
+            let rules =
+                isAbsent ? Set(declaration.rules.flatMap(cluster.authorizer.acls.spellings(of:))) : declaration.rules
+            for rule in rules.subtracting(declared).sorted() {
+                if isAbsent {
+                    plan.changes.append(Change(action: .removeRule(rule), line: declaration.line, risks: [.deletion]))
+                } else if !cluster.authorizer.acls.contains(rule) || cluster.mirrored.contains(.acl(rule)) {
                     if rule.isForSubnet, !cluster.hasSubnetAcls {
                         let reason = "a rule for a subnet needs the feature metadata.version 4.4: \(rule.text)"
                         plan.obstacles.append(Plan.Obstacle(line: declaration.line, reason: reason))
                     }
                     plan.changes.append(Change(action: .addRule(rule), line: declaration.line))
-                } else if declaration.presence == .absent, exists {
-                    plan.changes.append(Change(action: .removeRule(rule), line: declaration.line, risks: [.deletion]))
                 }
             }
-            declared.formUnion(declaration.rules)
+            declared.formUnion(rules)
         }
         addUndeclaredRules(of: declarations, besides: declared, to: &plan)
         plan.obstacles += obstaclesToPruning(in: plan.changes)
@@ -42,7 +43,7 @@ struct AclPlanner {
             ? "opens it to all" : "may open it to all, as you may not read the brokers' settings"
         return changes.compactMap { change -> Plan.Obstacle? in
             guard case .removeRule(let rule) = change.action, !change.risks.contains(.deletion) else { return nil }
-            let ruling = after.decide(Requester(.everybody, hosts: []), .read, sampleResource(of: rule.pattern))
+            let ruling = after.decide(Requester(.everybody, hosts: []), .read, rule.pattern.sampleResource)
             guard ruling == .unguarded else { return nil }
             let subject = "\(rule.pattern.type.name) \(rule.pattern.text)"
             let reason =
@@ -51,19 +52,12 @@ struct AclPlanner {
         }
     }
 
-    /// A resource that the pattern covers, and that no narrower pattern covers.
-    ///
-    /// The prefix itself would not do. If `orders*` is replaced by `orders`, that name keeps a rule, but `orders.cards` has none.
-    private func sampleResource(of pattern: ResourcePattern) -> Resource {
-        let suffix = pattern.kind == .prefixed ? "\0" : ""
-        return Resource(pattern.type, pattern.name.text + suffix)
-    }
-
     private func addUndeclaredRules(
         of declarations: Declarations, besides declared: Set<AclBinding>, to plan: inout Plan
     ) {
         let pruned = prunes ? prunedPrincipals(of: declarations) : [:]
-        let named = Set(declared.map(\.principal) + declarations.users.map { Principal.user($0.name.text) })
+        let principals = declarations.acls.flatMap(\.rules).map(\.principal)
+        let named = Set(principals + declarations.users.map { Principal.user($0.name.text) })
         for rule in named.flatMap(cluster.authorizer.acls.rules(of:)).sorted() where !declared.contains(rule) {
             // A file that has lost its end must not open what a denial has closed.
             if let line = pruned[rule.principal], rule.permission == .allow, rule.principal != cluster.caller {

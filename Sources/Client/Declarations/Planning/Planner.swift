@@ -14,5 +14,8 @@ extension Plan {
 
         changes.sort { $0.action.stage(caller: cluster.caller) < $1.action.stage(caller: cluster.caller) }
         obstacles += CallerAccess(cluster: cluster).obstacles(to: changes, topics: declarations.topics)
+        let effects = EffectCheck(declarations: declarations, cluster: cluster)
+        obstacles += effects.obstacles
+        warnings = effects.warnings(about: changes)
     }
 }

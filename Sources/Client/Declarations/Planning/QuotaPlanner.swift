@@ -1,26 +1,51 @@
+import MartletBytes
 import MartletMetadata
+import MartletNetworking
 
 /// Plans the changes of quotas.
 struct QuotaPlanner {
-    let cluster: ClusterState
-    let prunes: Bool
+    private let cluster: ClusterState
+    private let prunes: Bool
+    /// The stored entities, by their canonical form.
+    private let spellings: [ClientQuotaEntity: [ClientQuotaEntity]]
+
+    init(cluster: ClusterState, prunes: Bool) {
+        self.cluster = cluster
+        self.prunes = prunes
+        let stored = cluster.quotas.keys.sorted { $0[.address]?.name ?? "" < $1[.address]?.name ?? "" }
+        spellings = Dictionary(grouping: stored, by: \.canonical)
+    }
 
     func add(_ declared: QuotaDeclaration, to plan: inout Plan) {
-        let existing = cluster.quotas[declared.entity] ?? [:]
+        for entity in spellings[declared.entity.canonical] ?? [declared.entity] {
+            add(declared, storedAs: entity, to: &plan)
+        }
+    }
+
+    private func add(_ declared: QuotaDeclaration, storedAs entity: ClientQuotaEntity, to plan: inout Plan) {
+        let existing = cluster.quotas[entity] ?? [:]
         let isAbsent = declared.presence == .absent
         let wanted = isAbsent ? [:] : declared.limits
         var edits: [Edit<Double>] = []
         for name in Set(existing.keys).union(wanted.keys).sorted() {
-            let isMirrored = cluster.mirrored.contains(.quota(declared.entity, key: name))
+            let isMirrored = cluster.mirrored.contains(.quota(entity, key: name))
             if existing[name] == wanted[name], !isMirrored { continue }
             if let old = existing[name], wanted[name] == nil, !isAbsent, !prunes {
-                plan.leftovers.append(.limit(declared.entity, name: name, value: old))
+                plan.leftovers.append(.limit(entity, name: name, value: old))
             } else {
                 edits.append(Edit(name: name, old: existing[name], new: wanted[name]))
             }
         }
         guard !edits.isEmpty else { return }
-        let action = Change.Action.alterQuota(declared.entity, edits)
+        let action = Change.Action.alterQuota(entity, edits)
         plan.changes.append(Change(action: action, line: declared.line, risks: isAbsent ? [.deletion] : []))
+    }
+}
+
+extension ClientQuotaEntity {
+    /// Equal for all entities that differ only in how they spell one address.
+    package var canonical: ClientQuotaEntity {
+        guard let address = self[.address]?.name else { return self }
+        return ClientQuotaEntity([Part(kind: .address, name: Name(canonicalHost(address.text)))])
     }
 }

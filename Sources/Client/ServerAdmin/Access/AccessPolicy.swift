@@ -5,6 +5,7 @@ import MartletConfiguration
 import MartletKafkaClientCore
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletMirroring
 import MartletTextFormats
 
 /// The rules of a cluster, with the settings of its first broker.
@@ -13,6 +14,8 @@ package struct AccessPolicy {
     /// Empty if the client may not read them.
     package let settings: [String: String]
     package var rules: [AclBinding] = []
+    /// Those of the rules that a mirror has brought.
+    package var mirrored: Set<MirroredRule> = []
 
     package var areSettingsKnown: Bool { !settings.isEmpty }
     package var isOfMartlet: Bool { settings[BrokerKeys.authorizerMode] != nil }
@@ -38,28 +41,40 @@ extension AclAdmin {
                 }
                 let pairs = ((try? results.first?.get()) ?? []).map { ($0.name, $0.value ?? "") }
                 let policy = AccessPolicy(brokers: brokers, settings: Dictionary(pairs) { first, _ in first })
-                rules(withSubjects: policy.isOfMartlet) { result in
-                    completion(result.map { AccessPolicy(brokers: brokers, settings: policy.settings, rules: $0) })
-                }
+                addRules(to: policy, completion: completion)
             }
         }
         client.describeCluster(topics: [], completion: found)
     }
 
+    private func addRules(to settings: AccessPolicy, completion: @escaping AdminCompletion<AccessPolicy>) {
+        let found = orFail(completion) { (found: (acls: [AclBinding], origins: [MirroredRule: Origins])) in
+            var policy = settings
+            policy.rules = found.acls
+            policy.mirrored = Set(found.origins.keys)
+            guard policy.isOfMartlet else { return completion(.success(policy)) }
+            let foundSubjects = orFail(completion) { (rules: [AclBinding]) in
+                policy.rules += rules
+                completion(.success(policy))
+            }
+            describe(of: .subject, completion: foundSubjects)
+        }
+        client.admin.survey.acls(completion: found)
+    }
+
     /// The rules that a policy lacks to allow what its brokers have observed.
     package func suggestions(for policy: AccessPolicy, completion: @escaping AdminCompletion<[AclBinding]>) {
-        client.collect(policy.brokers[...], each: { rules(withSubjects: true, suggestedBy: $0, completion: $1) }) {
+        client.collect(policy.brokers[...], each: { rules(suggestedBy: $0, completion: $1) }) {
             result in
             completion(result.map { Authorizer(policy.authorizer.acls).missing(of: $0) })
         }
     }
 
-    /// - Parameter withSubjects: only for brokers of Martlet.
+    /// The rules of all types. It works only with brokers of Martlet, since it asks for those of subjects too.
     package func rules(
-        withSubjects: Bool, suggestedBy broker: Int32? = nil, completion: @escaping AdminCompletion<[AclBinding]>
+        suggestedBy broker: Int32? = nil, completion: @escaping AdminCompletion<[AclBinding]>
     ) {
         let found = orFail(completion) { (rules: [AclBinding]) in
-            guard withSubjects else { return completion(.success(rules)) }
             describe(of: .subject, suggestedBy: broker) { completion($0.map { rules + $0 }) }
         }
         describe(suggestedBy: broker, completion: found)

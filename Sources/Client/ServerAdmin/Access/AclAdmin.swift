@@ -57,7 +57,39 @@ public struct AclAdmin {
         }
     }
 
-    /// Removes rules, and gives those of them that existed.
+    /// Removes the rules that a person has named, however the stored ones spell their hosts.
+    ///
+    /// - Parameter completion: gets the rules that were removed, as they were stored.
+    package func revoke(_ named: [AclBinding], completion: @escaping AdminCompletion<[RevokedRule]>) {
+        let found = orFail(completion) { (candidates: [RevokedRule]) in
+            let mirrored = Set(candidates.filter(\.wasMirrored).map(\.rule))
+            delete(Set(candidates.map(\.rule)).sorted()) { result in
+                completion(
+                    result.map { rules in rules.map { RevokedRule(rule: $0, wasMirrored: mirrored.contains($0)) } })
+            }
+        }
+        client.collect(named[...], each: findSpellings, completion: found)
+    }
+
+    private func findSpellings(of named: AclBinding, completion: @escaping AdminCompletion<[RevokedRule]>) {
+        var request = DescribeAclsRequest(exactly: named)
+        request.hostFilter = nil
+        request.asksForOrigins = true
+        let described = orFail(completion) { (response: DescribeAclsResponse) in
+            let stored = response.rulesWithOrigins.map { RevokedRule(rule: $0.rule, wasMirrored: !$0.origins.isEmpty) }
+            // Whoever has replaced a denial for `::ffff:10.0.0.7` by one that works must not lose that with the old one.
+            if named.permission == .deny, !named.hasMatchableHost, let exact = stored.first(where: { $0.rule == named })
+            {
+                return completion(.success([exact]))
+            }
+            // The broker may not describe a rule yet that was added a moment ago.
+            let recent = RevokedRule(rule: named.portable, wasMirrored: false)
+            completion(.success(stored.filter { $0.rule.canonical == named.canonical } + [recent]))
+        }
+        describe(request, at: .controller, completion: described)
+    }
+
+    /// Removes exactly these rules, and gives those of them that existed.
     public func delete(_ rules: [AclBinding], completion: @escaping (Result<[AclBinding], ClientError>) -> Void) {
         delete(matching: rules.map { .init(exactly: $0) }) { result in
             completion(result.map { counts in zip(rules, counts).filter { $1 > 0 }.map(\.0) })
@@ -79,4 +111,11 @@ public struct AclAdmin {
             completion($0.map { counts })
         }
     }
+}
+
+/// A rule that `AclAdmin.revoke` has removed.
+package struct RevokedRule {
+    package let rule: AclBinding
+    /// Whether a mirror had brought it, and so may bring it again.
+    package let wasMirrored: Bool
 }

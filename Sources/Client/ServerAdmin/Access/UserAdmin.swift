@@ -1,4 +1,5 @@
 import MartletAdminCore
+import MartletAuthorization
 import MartletBytes
 import MartletCryptography
 import MartletKafkaClientCore
@@ -55,11 +56,7 @@ public struct UserAdmin {
     /// Finds out whether a principal names a user who has no password here. False for those who cannot have one, and if the
     /// users cannot be read.
     package func lacksPassword(_ principal: Principal, completion: @escaping (Bool) -> Void) {
-        let name = principal.name.text
-        // A name with = is the subject of a certificate.
-        guard principal.type == "User", principal != .everybody, principal != .anonymous, !name.contains("=") else {
-            return completion(false)
-        }
+        guard let name = principal.passwordUser else { return completion(false) }
         describe { completion((try? $0.get()).map { $0[name] == nil } ?? false) }
     }
 

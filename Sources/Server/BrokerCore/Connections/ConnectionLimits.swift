@@ -24,7 +24,9 @@ struct ConnectionLimits {
     }
 
     /// The configured limits. A change applies to new connections.
-    var network: BrokerConfiguration.Network
+    var network: BrokerConfiguration.Network { didSet { overrides = Self.overrides(in: network) } }
+    /// `max.connections.per.ip.overrides`, by the `hostText` of a client.
+    private var overrides: [String: Int]
     var quotas = QuotaTable()
     /// The rate of new connections, by address; for the quotas.
     private var rates: QuotaUsage<String>
@@ -40,9 +42,14 @@ struct ConnectionLimits {
     /// - Parameter maximum: the most connections in all, even if `max.connections` is higher.
     init(_ network: BrokerConfiguration.Network, maximum: Int, window: QuotaWindow) {
         self.network = network
+        overrides = Self.overrides(in: network)
         rates = QuotaUsage(window: window)
         self.maximum = maximum
         tokens = Double(network.maximumConnectionRate)
+    }
+
+    private static func overrides(in network: BrokerConfiguration.Network) -> [String: Int] {
+        Dictionary(network.connectionOverrides.map { (canonicalHost($0.key), $0.value) }, uniquingKeysWith: min)
     }
 
     /// Counts a new connection, or returns the limit that refuses it. A refused connection is not counted.
@@ -52,7 +59,7 @@ struct ConnectionLimits {
             if let refusal = chargeQuota(of: peer, now: now) { return refusal }
         } else {
             let address = peer.hostText
-            let limit = network.connectionOverrides[address] ?? network.maximumConnectionsPerAddress
+            let limit = overrides[address] ?? network.maximumConnectionsPerAddress
             guard byAddress[address, default: 0] < limit else { return .address }
             if let refusal = chargeQuota(of: peer, now: now) { return refusal }
             refillTokens(now: now)

@@ -71,8 +71,12 @@ struct DeclarationFilesTests {
             "acls:\n- {principal: a, role: read, topics: [s, t]}\n- {principal: a, role: read, topics: t, state: absent}\n",
             3, "is present in line 2"
         ),
-        ("acls:\n- principal: a\n  role: reader\n  topics: s, t\n", 4, "no topic can have this name"),
+        ("acls:\n- principal: a\n  role: reader\n  topics: s, t\n", 4, "No topic can have this name"),
         ("acls:\n- principal: 'User: a'\n  role: reader\n  topics: t\n", 2, "no space before the name"),
+        ("acls:\n- {principal: a, permission: deny, role: reader, groups: 'g, h'}\n", 2, "does not separate names"),
+        ("acls:\n- {principal: a, permission: deny, role: write, groups: g}\n", 2, "No request needs"),
+        ("acls:\n- {principal: a, permission: deny, role: read, topics: t, host: 0.0.0.0}\n", 2, "a client's IP"),
+        ("quotas:\n- {ip: '::1', state: absent}\n- {ip: '0::1', state: absent}\n", 3, "in line 2 already"),
         ("quotas:\n- {limits: {producer_byte_rate: 1}}\n", 2, "needs user, clientId or ip"),
         ("quotas:\n- {user: a}\n", 2, "needs limits"),
         ("quotas:\n- {user: a, defaultUser: true}\n", 2, "exclude each other"),
@@ -94,6 +98,24 @@ struct DeclarationFilesTests {
     func noErrorQuotesAPassword(text: String) throws {
         let error = try #require(throws: YAMLError.self) { try parse(text) }
         #expect(!error.description.contains("s3cret"))
+    }
+
+    private func denial(of principal: String) -> String {
+        "acls:\n- permission: deny\n  role: reader\n  topics: t\n  principal: \(principal)\n"
+    }
+
+    @Test(arguments: [
+        "eve, mallory", "User:eve;User:mallory", "eve*", "Group:*", "'eve '", "|\n    eve", "e\u{200B}ve", "${USER}",
+        "User:User:eve", "CN=eve, O=shop",
+    ])
+    func aDenialOfNobodyIsRefused(principal: String) throws {
+        let error = try #require(throws: YAMLError.self) { try parse(denial(of: principal)) }
+        #expect(error.reason.contains("would match nobody"))
+    }
+
+    @Test(arguments: ["'*'", "Group:Domain Admins", "eve@example.com", #"CN=*.example.com,O=Shop\, Inc."#, "o'hara"])
+    func unusualPrincipalsCanBeDenied(principal: String) throws {
+        #expect(try parse(denial(of: principal)).acls.count == 1)
     }
 
     @Test func aFileThatIsCutOffInALineIsNoticed() {

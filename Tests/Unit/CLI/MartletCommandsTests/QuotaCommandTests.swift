@@ -46,6 +46,17 @@ struct QuotaCommandTests {
         #expect(try martlet("get", "--ip", "10.0.0.1").output.isEmpty)
     }
 
+    @Test func anAddressIsFoundInAnySpellingAndAMissIsAFailure() throws {
+        #expect(try martlet("set", "--ip", "2001:DB8:0::1", "connection_creation_rate=7").status == 0)
+        #expect(try martlet("set", "--ip", "2001:db8::1", "connection_creation_rate=9").status == 0)
+        let stored = #"{"entity":{"ip":"2001:DB8:0::1"},"quotas":{"connection_creation_rate":9}}"#
+        #expect(try martlet("get", "--ip", "2001:db8::0:1", "--json").output == stored + "\n")
+        #expect(try martlet("unset", "--ip", "2001:db8::1", "connection_creation_rate").status == 0)
+        #expect(try martlet("unset", "--ip", "2001:db8::1", "connection_creation_rate").status == 1)
+        #expect(try martlet("set", "--ip", "1:2", "connection_creation_rate=7").status == 1)
+        #expect(try martlet("get").output.isEmpty)
+    }
+
     @Test func whatTheBrokerRefusesIsSaid() throws {
         let refused = try martlet("set", "--client-id", "batch", "connection_creation_rate=7")
         #expect(refused.status == 1 && refused.errors.contains("connection_creation_rate"))

@@ -47,6 +47,50 @@ struct AccessPlanTests {
         #expect(plan().changes.map(\.action) == expected)
     }
 
+    @Test(arguments: [
+        ["0:0:0:0:0:0:0:1", "::1", "::1/128"], ["10.0.0.7", "::ffff:10.0.0.7", "10.0.0.7/32"],
+        ["10.0.0.0/8", "10.1.2.3/8"], ["2001:db8::/32", "2001:DB8:0::1/32"], ["::/0", "::1/0"],
+    ])
+    mutating func anAbsentRuleIsRemovedInEachSpelling(hosts: [String]) {
+        let spellings = hosts.map { rule("eve", .read, host: Name($0)) }
+        for spelling in spellings { store(spelling) }
+        store(rule("eve", .read, host: "10.0.0.0/9"))
+        declare(.absent, spellings[0])
+        #expect(plan().changes.map(\.action) == spellings.sorted().map(Change.Action.removeRule))
+    }
+
+    @Test mutating func anAbsentQuotaIsRemovedInEachSpelling() {
+        let stored = ClientQuotaEntity([.init(kind: .address, name: "0:0:0:0:0:0:0:1")])
+        let declared = ClientQuotaEntity([.init(kind: .address, name: "::1")])
+        cluster.quotas[stored] = ["connection_creation_rate": 1]
+        declarations.quotas = [QuotaDeclaration(line: 1, entity: declared, presence: .absent, limits: [:])]
+        let removal = Edit<Double>(name: "connection_creation_rate", old: 1, new: nil)
+        #expect(plan().changes.map(\.action) == [.alterQuota(stored, [removal])])
+    }
+
+    @Test mutating func aMisspeltAbsentThingIsRefusedUnlessItExists() {
+        let misspelt = [rule("eve, mallory", .read), rule("eve", .read, on: .topic("a, b"))]
+        for each in misspelt { declare(.absent, each) }
+        declare(.absent, rule("gone", .read))
+        declare(.absent, user: "eve ")
+        #expect(plan().obstacles.count == 3)
+        store(misspelt[0], misspelt[1])
+        cluster.users["eve "] = .unknown
+        #expect(plan().obstacles.isEmpty)
+    }
+
+    @Test mutating func whatHasNoEffectIsWarnedOf() {
+        cluster.authorizer = Authorizer(cluster.authorizer.acls, superUsers: "User:root")
+        cluster.userNames = ["eve", "root"]
+        cluster.mirrored = [.acl(rule("bob", .read))]
+        store(rule("ann", .all, host: "::1"), rule("bob", .read))
+        declare(.absent, rule("ann", .read), rule("bob", .read))
+        declare(.present, rule("root", .read, .deny), rule("Eve", .read, .deny), rule("eve", .read, .deny))
+        let reasons = plan().warnings.map(\.reason)
+        let expected = ["User:ann still has access", "a mirror may add", "no denial applies", "there is no user 'Eve'"]
+        #expect(reasons.elementsEqual(expected) { $0.hasPrefix($1) }, "\(reasons)")
+    }
+
     @Test mutating func aRunThatStopsHalfwayOpensNothing() {
         let grant = rule("shop", .read)
         let denial = rule("shop", .write, .deny)

@@ -64,6 +64,15 @@ import Testing
         #expect(try configuration(setting).warnings.isEmpty)
     }
 
+    @Test(arguments: [
+        "super.users=ann", "super.users=User:ann,User:bob", "super.users=User:CN=a,O=b;User: ann",
+        "max.connections.per.ip.overrides=::1:5,10.0.0.1:5,example.com:0",
+    ])
+    func aNameThatMatchesNoClientIsAWarning(_ setting: String) throws {
+        let secured = "\(setting)\nauthorizer.class.name=\(BrokerKeys.standardAuthorizer)"
+        #expect(try configuration(secured).warnings.count == 1)
+    }
+
     @Test func superUsersWithoutAnAuthorizerAreAWarning() throws {
         #expect(
             try configuration("super.users=User:ann").warnings.map(\.description) == [

@@ -22,6 +22,16 @@ import Testing
         #expect((shares.http.connections == 512) == (limit >= 20_000))
     }
 
+    @Test(arguments: ["2001:DB8:0:0:0:0:0:1", "[2001:db8::1]"]) func anOverrideAppliesInAnySpelling(host: String) throws
+    {
+        var input = ConfigurationInput()
+        input.arguments = [.init(key: "max.connections.per.ip.overrides", value: "\(host):0")]
+        let network = try BrokerConfiguration(input).network
+        let peer = try #require(SocketAddress("2001:db8::1", port: 1))
+        var limits = ConnectionLimits(network, maximum: 10, window: QuotaWindow(samples: 11, sampleMs: 1_000))
+        #expect(limits.opened(peer, now: MonotonicTime.current()) == .address)
+    }
+
     @Test func descriptorsLimitConnectionsWhateverTheSettingSays() throws {
         var input = ConfigurationInput()
         input.arguments = [.init(key: "max.connections", value: "10")]

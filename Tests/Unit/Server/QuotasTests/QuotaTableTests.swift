@@ -72,7 +72,10 @@ import Testing
         let table = try Self.table([
             ([.init(kind: .address, name: "10.0.0.1")], "connection_creation_rate", 3),
             ([.init(kind: .address, name: nil)], "connection_creation_rate", 7),
+            ([.init(kind: .address, name: "0:0:0:0:0:0:0:1")], "connection_creation_rate", 4),
+            ([.init(kind: .address, name: "::1")], "connection_creation_rate", 5),
         ])
+        #expect(table.connectionRate(of: "::1") == 4)
         #expect(table.connectionRate(of: "10.0.0.1") == 3)
         #expect(table.connectionRate(of: "10.0.0.2") == 7)
         #expect(table.limitsConnections)

@@ -59,20 +59,13 @@ struct AclScopeOptions: ParsableArguments {
     @Option(valueName: "ADDRESS", help: "The IP address of the client. A rule may have a subnet, as in 10.0.0.0/8.")
     var host: String?
 
-    /// Empty for any address. The last one is that of Java, which Kafka needs.
+    /// Empty for any address.
     func hostSpellings() throws -> [Name] {
         guard let host, host != "*" else { return [] }
         guard let address = SocketAddress(host, port: 0) else {
             throw ValidationError("--host must be an IP address")
         }
         return address.hostSpellings.map { Name($0) }
-    }
-
-    /// The host of a rule, which may be a subnet too.
-    func ruleHost() throws -> Name {
-        guard let host, host.contains("/") else { return try hostSpellings().last ?? "*" }
-        guard Subnet(host) != nil else { throw ValidationError("--host is no subnet such as 10.0.0.0/8") }
-        return Name(host)
     }
 
     func resources(topics: [String]) throws -> [Resource] {
@@ -97,12 +90,15 @@ struct AclRuleArguments: ParsableArguments {
 
     /// The rules that are to be added. `rules` also gives those that are written wrongly, so that they can be revoked.
     func newRules(_ permission: AclPermission) throws -> [AclBinding] {
-        guard !principal.hasSpaceBeforeName else { throw ValidationError("WHO must have no space before the name") }
-        return try rules(permission)
+        let new = try rules(permission).map(\.portable)
+        for rule in new {
+            if let objection = AclBinding.objection(to: [rule]) { throw ValidationError(objection.printable) }
+        }
+        return new
     }
 
     func rules(_ permission: AclPermission) throws -> [AclBinding] {
-        let host = try scope.ruleHost()
+        let host = Name(scope.host ?? "*")
         return try scope.resources(topics: topics).flatMap { resource -> [AclBinding] in
             do throws(InvalidGrant) {
                 return try AclBinding.rules(permission, to: principal, roles: [role], on: resource, host: host)

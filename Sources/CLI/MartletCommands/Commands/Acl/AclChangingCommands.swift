@@ -58,7 +58,17 @@ struct AclDenyCommand: ParsableCommand {
     func run() throws {
         let rules = try arguments.newRules(.deny)
         try ClusterSession.run(connection) { session in
-            session.add(rules, output) { session.noteIfUnknown(arguments.principal) { session.finish() } }
+            session.add(rules, output) { warnOfNoEffect(session) }
+        }
+    }
+
+    private func warnOfNoEffect(_ session: ClusterSession) {
+        let principal = arguments.principal
+        session.admin.acls.policy { result in
+            if case .success(let policy) = result, policy.authorizer.isSuperUser(Requester(principal, hosts: [])) {
+                session.terminal.warn("no denial applies to \(principal), who is among super.users")
+            }
+            session.noteIfUnknown(principal) { session.finish() }
         }
     }
 }
@@ -82,16 +92,36 @@ struct AclRevokeCommand: ParsableCommand {
     func run() throws {
         let rules = try arguments.rules(deny ? .deny : .allow)
         try ClusterSession.run(connection) { session in
-            let done = session.orFail { (removed: [AclBinding]) in
-                for rule in removed {
-                    session.write(output.choose("removed: \(rule.text.printable)\n", result: "removed", of: rule.json))
+            session.call({ session.admin.acls.revoke(rules, completion: $0) }) { revoked in
+                for each in revoked { show(each, session) }
+                let removed = Set(revoked.map(\.rule.canonical))
+                let missing = rules.filter { !removed.contains($0.canonical) }
+                for rule in missing { session.terminal.writeError("there is no rule to \(rule.text.printable)\n") }
+                warnOfRemainingAccess(after: rules, removed: revoked.map(\.rule), session) {
+                    session.finish(missing.isEmpty ? .success : .failure)
                 }
-                for rule in rules where !removed.contains(rule) {
-                    session.terminal.writeError("there is no rule to \(rule.text.printable)\n")
-                }
-                session.finish(removed == rules ? .success : .failure)
             }
-            session.admin.acls.delete(rules, completion: done)
+        }
+    }
+
+    private func show(_ revoked: RevokedRule, _ session: ClusterSession) {
+        let rule = revoked.rule
+        session.write(output.choose("removed: \(rule.text.printable)\n", result: "removed", of: rule.json))
+        guard revoked.wasMirrored else { return }
+        session.terminal.warn("a mirror may add this rule again, unless you remove it at the source")
+    }
+
+    private func warnOfRemainingAccess(
+        after named: [AclBinding], removed: [AclBinding], _ session: ClusterSession, completion: @escaping () -> Void
+    ) {
+        session.admin.acls.policy { result in
+            // The caller may just have revoked their own permission to read the rules.
+            guard case .success(var policy) = result else { return completion() }
+            // Kafka's brokers learn of a change a moment after it was made.
+            policy.rules.removeAll { removed.contains($0) }
+            let rulings = named.compactMap(policy.authorizer.remainingAccess(after:))
+            session.warn(rulings.map { "\(arguments.principal) still has access by: \($0)" })
+            completion()
         }
     }
 }

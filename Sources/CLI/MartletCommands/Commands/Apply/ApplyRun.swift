@@ -44,6 +44,7 @@ final class ApplyRun {
     func start(allowing allowed: Set<Risk>, isDryRun: Bool) {
         // A run whose plan nobody can see changes nothing.
         guard showPlan() else { return end(.failure, summary: nil) }
+        for warning in plan.warnings { session.terminal.warn(input.message(warning.reason, line: warning.line)) }
         for obstacle in plan.obstacles { refuse(input.message(obstacle.reason, line: obstacle.line)) }
         let missing = Risk.allCases.filter(plan.risks.subtracting(allowed).contains)
         if !missing.isEmpty {

@@ -48,9 +48,9 @@ final class ClusterStateReader {
         }
         if !declarations.quotas.isEmpty { steps.append(readQuotas) }
         if !declarations.acls.isEmpty || !declarations.users.isEmpty { steps += [readRules, readClusterPermissions] }
-        if !declarations.acls.isEmpty { steps.append(readMirroredRules) }
         if declarations.acls.contains(where: { $0.rules.contains(where: \.isForSubnet) }) { steps.append(readFeatures) }
-        if !declarations.users.isEmpty { steps.append(readUsers) }
+        let hasDenials = declarations.acls.contains { acl in acl.rules.contains { $0.permission == .deny } }
+        if !declarations.users.isEmpty || hasDenials { steps.append(readUsers) }
         client.changeEach(steps, completion: { completion($0.map { self.state }) }, { step, next in step(next) })
     }
 
@@ -149,13 +149,6 @@ final class ClusterStateReader {
         }
     }
 
-    private func readMirroredRules(completion: @escaping AdminCompletion<Void>) {
-        client.admin.survey.acls { [self] result in
-            if case .success(let found) = result { state.mirrored.formUnion(found.origins.keys) }
-            completion(result.map { _ in })
-        }
-    }
-
     private func readRules(completion: @escaping AdminCompletion<Void>) {
         client.admin.acls.policy { [self] result in
             switch result {
@@ -165,6 +158,7 @@ final class ClusterStateReader {
                 completion(isHarmless ? .success(()) : .failure(error))
             case .success(let policy):
                 state.authorizer = policy.authorizer
+                state.mirrored.formUnion(policy.mirrored)
                 state.knowsAuthorizerSettings = policy.areSettingsKnown
                 state.hasSubjectAcls = policy.isOfMartlet
                 if policy.areSettingsKnown {
@@ -214,13 +208,18 @@ final class ClusterStateReader {
 
     private func readUsers(completion: @escaping AdminCompletion<Void>) {
         let described = orFail(completion) { [self] (stored: [String: [ScramMechanism]]) in
+            state.userNames = Set(stored.keys.map { Name($0) })
             let existing = declarations.users.filter { stored[$0.name.text] != nil }
             for user in existing { state.users[user.name] = .unknown }
             passwords.compare(storedFor: stored) { [self] result in
                 completion(result.map { compared in state.users.merge(compared) { _, new in new } })
             }
         }
-        client.admin.users.describe(completion: described)
+        client.admin.users.describe { [self] result in
+            // For a file without users, the list only serves a warning.
+            if case .failure = result, declarations.users.isEmpty { return completion(.success(())) }
+            described(result)
+        }
     }
 }
 

@@ -23,7 +23,7 @@ struct QuotaGetCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.admin.quotas.describe(of: target.entity) { result in
+            session.admin.quotas.find(target.entity) { result in
                 switch result {
                 case .failure(let error): session.fail(error)
                 case .success(let quotas): show(quotas.sorted { $0.entity.text < $1.entity.text }, session)

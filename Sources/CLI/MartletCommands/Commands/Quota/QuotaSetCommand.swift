@@ -1,8 +1,8 @@
 import MartletAdminCore
 import MartletArgumentParsing
+import MartletAuthorization
 import MartletCommandSession
 import MartletMetadata
-import MartletTextFormats
 
 struct QuotaSetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -34,7 +34,13 @@ struct QuotaSetCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.alterQuotas(of: target.entity, quotas.map { ($0.key, $0.value) }, output)
+            session.alterQuotas(of: target.entity, quotas.map { ($0.key, $0.value) }) { _ in
+                for quota in quotas { session.report(quota: quota.key, value: quota.value, of: target.entity, output) }
+                let names = [target.user, target.clientId].compactMap { $0 }
+                session.warn(names.compactMap(Misspelling.init(ofName:)).map { "this quota may limit nobody. \($0)" })
+                guard let user = target.user else { return session.finish() }
+                session.noteIfUnknown(.user(user)) { session.finish() }
+            }
         }
     }
 }
@@ -54,28 +60,4 @@ struct QuotaArgument: ExpressibleByArgument {
     }
 
     var argumentText: String { "\(key)=\(value.quotaText)" }
-}
-
-extension ClusterSession {
-    /// Changes quotas, prints the changes, and ends the command.
-    func alterQuotas(of entity: QuotaEntity, _ changes: [(key: String, value: Double?)], _ output: OutputOptions) {
-        client.admin.quotas.alter(of: entity, changes) { result in
-            switch result {
-            case .failure(let error): self.fail(error)
-            case .success:
-                for change in changes {
-                    let what = change.value.map { "set \(change.key)=\($0.quotaText)" } ?? "unset \(change.key)"
-                    let value = change.value.map { JSON.number($0.quotaText) } ?? .null
-                    self.write(
-                        output.choose(
-                            "\(what) for \(entity.text)\n", result: value == .null ? "unset" : "set",
-                            ["entity": entity.json, "name": .string(change.key), "value": value]))
-                }
-                guard case let user?? = entity[.user], changes.contains(where: { $0.value != nil }) else {
-                    return self.finish()
-                }
-                self.noteIfUnknown(.user(user)) { self.finish() }
-            }
-        }
-    }
 }

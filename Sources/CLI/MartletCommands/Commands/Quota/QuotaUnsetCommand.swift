@@ -1,12 +1,16 @@
+import MartletAdminCore
 import MartletArgumentParsing
 import MartletCommandSession
+import MartletPlainText
 
 struct QuotaUnsetCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "unset", abstract: "Remove quotas",
-            discussion:
-                "A more general quota may apply to the clients afterwards; 'martlet quota get' shows all quotas.",
+            discussion: """
+                A more general quota may apply to the clients afterwards; 'martlet quota get' shows all quotas. The status \
+                is 1 if one of the quotas was not set.
+                """,
             examples: [
                 Example("the quota of a client id", "martlet quota unset --client-id batch producer_byte_rate"),
                 Example(
@@ -25,7 +29,23 @@ struct QuotaUnsetCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.alterQuotas(of: target.entity, keys.map { ($0, nil) }, output)
+            session.alterQuotas(of: target.entity, keys.map { ($0, nil) }) { finish(before: $0, session) }
         }
+    }
+
+    private func finish(before stored: [DescribedQuotas], _ session: ClusterSession) {
+        var status = ExitCode.success
+        for key in keys {
+            if stored.contains(where: { $0.values[key] != nil }) {
+                session.report(quota: key, value: nil, of: target.entity, output)
+            } else {
+                session.terminal.writeError("there is no quota \(key) for \(target.entity.text.printable)\n")
+                status = .failure
+            }
+            if stored.contains(where: { $0.origins[key] != nil }) {
+                session.terminal.warn("a mirror may set \(key) again, unless you remove it at the source")
+            }
+        }
+        session.finish(status)
     }
 }

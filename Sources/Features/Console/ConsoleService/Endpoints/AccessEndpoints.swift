@@ -48,21 +48,23 @@ enum AccessEndpoints {
                 "type": { .text($0.pattern.type.name) },
                 "pattern": { .text($0.pattern.text) },
             ])
-        call.admin.acls.rules(withSubjects: true, completion: call.responding { listing.json($0.sorted()) })
+        call.admin.acls.rules(completion: call.responding { listing.json($0.sorted()) })
     }
 
     private static func createRule(_ call: APICall, parameters: Parameters) throws {
         let rule = try rule(parameters)
-        if let flaw = rule.flaw { throw Problem(.badRequest, detail: "no request could match this rule: \(flaw)") }
+        if let objection = rule.objection {
+            throw Problem(.badRequest, detail: "no request could match this rule: \(objection)")
+        }
         call.admin.acls.create([rule], completion: call.respondingNoContent())
     }
 
     private static func deleteRule(_ call: APICall, parameters: Parameters) throws {
-        let deleted = call.onSuccess { (rules: [AclBinding]) in
+        let deleted = call.onSuccess { (rules: [RevokedRule]) in
             guard !rules.isEmpty else { throw Problem(.notFound, detail: "there is no such rule") }
             call.respond(.noContent)
         }
-        call.admin.acls.delete([try rule(parameters)], completion: deleted)
+        call.admin.acls.revoke([try rule(parameters)], completion: deleted)
     }
 
     /// Responds with the rule that decides on an operation.
