@@ -119,6 +119,15 @@ def test_letters_wait_while_an_author_lacks_a_permission(team, operation):
     team.await_letters("secret")
 
 
+def test_the_creation_of_a_queue_warns_if_its_letters_would_wait(shared):
+    team = Team(shared)
+    for operation, topic in itertools.product(["create", "describe-configs"], [team.name, team.dlq]):
+        team.grant(operation, topic)
+    team.revoke("write", team.dlq)
+    assert f"until you may write to topic {team.dlq}" in team.api.post("/queues", queue=team.name)["warning"]
+    assert "warning" not in team.admin.post("/queues", queue=f"{team.name}-other")
+
+
 @nightly
 def test_a_user_does_not_borrow_the_permissions_of_another_author(team):
     team.revoke("read", team.name)

@@ -17,6 +17,8 @@ package final class QueueCreation {
     package private(set) var resources: [QueueResource] = []
     /// In how many partitions this run has given the group its start offset.
     package private(set) var startedPartitionCount = 0
+    /// Why the new queue will not work fully; nil if nothing is known against that.
+    package private(set) var warning: String?
     private let client: Client
     private var hasWorkers = false
     private var retriesLeft = 5
@@ -30,7 +32,10 @@ package final class QueueCreation {
 
     /// - Parameter completion: fails with POLICY_VIOLATION if a part exists with other properties.
     package func run(completion: @escaping AdminCompletion<Void>) {
-        let steps = [nameResources, examineGroup, examineTopics, refuseDifferences, validateTopics, create, startGroup]
+        let steps = [
+            nameResources, examineGroup, examineTopics, refuseDifferences, validateTopics, create, startGroup,
+            checkPermission,
+        ]
         let finished: AdminCompletion<Void> = { [self] result in
             // Several instances of an application may each create their queue when they start.
             guard case .failure(let error) = result, error.code == .broker(.topicAlreadyExists), retriesLeft > 0 else {
@@ -175,6 +180,18 @@ package final class QueueCreation {
         }
         client.admin.groups.setStartOffsets(of: queue.group, to: starts, completion: stored)
     }
+
+    /// The brokers write the dead letters with the permissions of the user who has configured the group.
+    private func checkPermission(completion: @escaping AdminCompletion<Void>) {
+        guard resources.contains(where: { $0.kind == .group && $0.state == .created }) else {
+            return completion(.success(()))
+        }
+        let found = orFail(completion) { [self] (forbidden: Set<String>) in
+            if !forbidden.isEmpty { warning = "dead letters will wait until you may write to topic \(deadLetterTopic)" }
+            completion(.success(()))
+        }
+        client.admin.topics.findUnwritable(among: [deadLetterTopic], completion: found)
+    }
 }
 
 extension QueueCreation: JSONRepresentable {
@@ -185,6 +202,7 @@ extension QueueCreation: JSONRepresentable {
             "deadLetterTopic": .string(deadLetterTopic),
             "resources": .array(resources.map(\.json)),
             "startedPartitions": .integer(startedPartitionCount),
+            "warning": warning.map(JSON.string),
         ])
     }
 }

@@ -10,7 +10,6 @@ import MartletRecords
 struct RefusalForecast {
     /// Bits of the authorized operations in a response (KIP-430).
     private static let readBit: Int32 = 1 << 3
-    private static let writeBit: Int32 = 1 << 4
     private static let unknownBit = Int32.min
 
     private var forbiddenTopics: Set<String> = []
@@ -18,24 +17,15 @@ struct RefusalForecast {
 
     static func load(for topics: [String], client: Client, completion: @escaping AdminCompletion<RefusalForecast>) {
         guard !topics.isEmpty else { return completion(.success(RefusalForecast())) }
-        var request = MetadataRequest()
-        request.allowAutoTopicCreation = false
-        request.includeTopicAuthorizedOperations = true
-        request.topics = topics.map { name in
-            var topic = MetadataRequest.MetadataRequestTopic()
-            topic.name = name
-            return topic
-        }
-        let described = orFail(completion) { (response: MetadataResponse) in
+        let described = orFail(completion) { (forbidden: Set<String>) in
             var forecast = RefusalForecast()
-            let forbidden = response.topics.filter { $0.topicAuthorizedOperations & (unknownBit | writeBit) == 0 }
-            forecast.forbiddenTopics = Set(forbidden.compactMap(\.name))
+            forecast.forbiddenTopics = forbidden
             client.admin.settings.describe(of: topics.map(SettingsOwner.topic)) { results in
                 for (topic, result) in zip(topics, results) { forecast.settings[topic] = try? result.get() }
                 completion(.success(forecast))
             }
         }
-        client.send(request, completion: described)
+        client.admin.topics.findUnwritable(among: topics, completion: described)
     }
 
     /// Finds out whether the user may lock a group and commit its offsets.

@@ -73,6 +73,7 @@ struct QueueCreateCommand: ParsableCommand {
     private func showSuccess(of creation: QueueCreation, in session: ClusterSession) {
         let result = creation.hasChangedAnything ? "created" : "unchanged"
         session.write(output.choose(creation.outcomeText + creation.nextStepsText, result: result, of: creation.json))
+        if let warning = creation.warning { session.terminal.warn(warning) }
         session.finish()
     }
 

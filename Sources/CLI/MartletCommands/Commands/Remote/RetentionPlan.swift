@@ -28,7 +28,7 @@ struct RetentionPlan {
 
     var sections: [(title: String, items: [String])] {
         [
-            ("These topics get settings of their own, in place of the old brokers' defaults", addedSettings),
+            ("These topics get settings of their own, so that they keep their records", addedSettings),
             (
                 "The point lacks the old brokers' defaults for these topics. They may grow until you change those settings",
                 settings.topics.filter(\.hasUnknownDefaults).map(\.name)

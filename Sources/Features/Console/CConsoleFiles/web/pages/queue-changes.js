@@ -59,13 +59,14 @@ function command({ queue, group, partitions, replicationFactor, retention, confi
 }
 
 async function run(request) {
-  const { queue, group, deadLetterTopic, resources } = await api.post("/queues", request);
+  const { queue, group, deadLetterTopic, resources, warning } = await api.post("/queues", request);
   location.hash = address("groups", group);
   const isNew = resources.some(({ result }) => result === "created");
   const otherSettings = resources.flatMap(resource => resource.otherSettings);
   return [
     isNew ? `Created the queue ${queue}.` : `The queue ${queue} exists already.`,
     `Write jobs to ${queue}, and read them with the group ${group}. Dead letters go to ${deadLetterTopic}.`,
+    warning && `Warning: ${warning}.`,
     otherSettings.length > 0 ? `It also has ${otherSettings.join(", ")}.` : "",
   ].join(" ");
 }
