@@ -10,6 +10,7 @@ from testkit.backups import QUICK_CLEANING, await_recovery, checkpoint, values
 from testkit.cli import call, run
 from testkit.clients import create_topic
 from testkit.clusters import Cluster
+from testkit.raw import Raw
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -74,3 +75,17 @@ def test_the_plan_names_what_retention_deletes(make_broker, backup, keeps_expire
     expected = [] if keeps_expired else ["old", "mixed", "large"]
     wait_until(lambda: [topic for topic in ages if mirrors.start(restored, topic) > 0] == expected)
     assert "martlet.offsets.min.retention.minutes" in call(restored, "config", "get", "--broker", "default")
+
+
+def test_the_plan_does_not_take_a_record_without_a_timestamp_for_old(make_broker, backup):
+    original = make_broker(settings=backup.settings | NO_CLEANING).start()
+    create_topic(original, "mixed")
+    connection = Raw(original)
+    connection.send_produce("mixed", [(None, "new", -1), (None, "old", DAY_MS)])
+    connection.receive_produce()
+    assert values(original, "mixed") == ["new", "old"]
+    checkpoint(original)
+
+    plan = backup.command("restore", "--data", str(make_broker("restored").data), "--dry-run", "--json")
+
+    assert json.loads(plan.stdout)["retention"]["expiring"] == []

@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletConfiguration
+import MartletLogStorage
 import MartletMetadata
 import MartletRecords
 
@@ -88,7 +89,8 @@ public final class ExpiryForecast {
             return newest < time
         }
         let blocks = extents.dropFirst(oldExtents.count).first?.blockLocations ?? []
-        let oldBlocks = blocks.prefix { $0.maxTimestamp >= 0 && $0.maxTimestamp < time }
+        // This extent is not old. If all its blocks seem to be, it has batches without a timestamp.
+        let oldBlocks = blocks.dropLast().prefix { $0.maxTimestamp >= 0 && $0.maxTimestamp < time }
         let sizes = oldExtents.map(\.size) + oldBlocks.map { Int64($0.range.bytes.count) }
         let size = sizes.reduce(0, &+)
         guard let block = blocks.dropFirst(oldBlocks.count).first else { return completion(.success(size)) }
@@ -102,7 +104,7 @@ public final class ExpiryForecast {
             var size: Int64 = 0
             var batches = RecordBatches(memory)
             while let batch = try? batches.next() {
-                guard batch.header.maxTimestamp >= 0, batch.header.maxTimestamp < time else { break }
+                guard !batch.header.lacksTimestamp, batch.header.maxTimestamp < time else { break }
                 size += Int64(batch.bytes.count)
             }
             return size
