@@ -152,6 +152,20 @@ def test_an_administrators_delay_copies_nothing_for_a_former_reader(team):
 
 
 @nightly
+def test_a_denial_counts_for_a_user_who_reads_the_letters_by_a_wider_rule(team):
+    team.set(IMPOSSIBLE_DELAY)
+    for topic in (team.name, team.dlq):
+        team.revoke("read", topic)
+        team.admin.post("/acls", **team.rule("read", topic) | {"principal": "User:*", "host": "127.0.0.1"})
+    team.admin.post("/acls", **team.rule("read", team.name) | {"permission": "deny"})
+    team.admin.produce(team.name, "secret")
+    team.await_problem(f"a user who may not read it may read topic {team.dlq}")
+    assert team.letters() == []
+    team.admin.post("/acls", **team.rule("read", team.dlq) | {"permission": "deny"})
+    team.await_letters("secret")
+
+
+@nightly
 def test_another_user_takes_over_from_a_deleted_author(team):
     team.name_dead_letter_topic(team.name)
     team.admin.delete(f"/users/{team.name}")

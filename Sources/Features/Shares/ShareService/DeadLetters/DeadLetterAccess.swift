@@ -75,18 +75,31 @@ final class DeadLetterAccess {
     }
 
     /// Whether somebody may read the destination, but not the source.
+    ///
+    /// The broker does not know the groups and addresses of users. So a denial for only the source may apply to any reader:
+    ///
+    /// 1. A group of users may read both topics. Then one of its members is denied the source.
+    /// 2. Taken alone, the group may read both and the member neither. But the member still reads the destination.
     private func addsReaders(_ route: Route, by authorizer: Authorizer) -> Bool {
         if let remembered = addsReadersByRoute[route] { return remembered }
         let acls = authorizer.acls
         let patterns = [route.source, route.destination].flatMap { acls.patterns(covering: .topic, Name($0)) }
         let rules = acls.all.filter { patterns.contains($0.pattern) }
         let requesters = rules.map { Requester($0.principal, hosts: [$0.host]) } + [Requester(.everybody, hosts: [])]
-        let result = requesters.contains { requester in
-            authorizer.decide(requester, .read, .topic(route.destination)).isAllowed
-                && !authorizer.decide(requester, .read, .topic(route.source)).isAllowed
+        let rulings = requesters.map { requester in
+            (
+                source: authorizer.decide(requester, .read, .topic(route.source)),
+                destination: authorizer.decide(requester, .read, .topic(route.destination))
+            )
         }
+        let deniesOnlySource = rulings.contains { $0.source.isDeniedByRule && !$0.destination.isDeniedByRule }
+        let result = rulings.contains { $0.destination.isAllowed && (deniesOnlySource || !$0.source.isAllowed) }
         if addsReadersByRoute.count >= Self.maximumRememberedRoutes { addsReadersByRoute = [:] }
         addsReadersByRoute[route] = result
         return result
     }
+}
+
+extension Ruling {
+    fileprivate var isDeniedByRule: Bool { !isAllowed && self != .nothingAllows }
 }
