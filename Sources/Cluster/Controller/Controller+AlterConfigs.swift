@@ -16,6 +16,7 @@ extension Controller {
     ) -> ControllerResult<IncrementalAlterConfigsResponse> {
         var result = ControllerResult(reply: IncrementalAlterConfigsResponse())
         var update = SettingsUpdate(self)
+        let author = storableAuthor(user)?.stored
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
         for resource in request.resources {
             let named = NamedResource(resource.resourceType, resource.resourceName)
@@ -24,7 +25,7 @@ extension Controller {
             }
             let failure = attempt(changes, of: named, repeated) { () throws(ControllerError) in
                 guard named.isLoggers else {
-                    try alter(named, by: changes, from: user, keepingOthers: true, in: &update)
+                    try alter(named, by: changes, author: author, keepingOthers: true, in: &update)
                     return
                 }
                 try named.checkNode(nodeId)
@@ -44,12 +45,13 @@ extension Controller {
     ) -> ControllerResult<AlterConfigsResponse> {
         var result = ControllerResult(reply: AlterConfigsResponse())
         var update = SettingsUpdate(self)
+        let author = storableAuthor(user)?.stored
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
         for resource in request.resources {
             let named = NamedResource(resource.resourceType, resource.resourceName)
             let changes = resource.configs.map { SettingChange(name: $0.name, operation: 0, value: $0.value) }
             let failure = attempt(changes, of: named, repeated) { () throws(ControllerError) in
-                try alter(named, by: changes, from: user, keepingOthers: false, in: &update)
+                try alter(named, by: changes, author: author, keepingOthers: false, in: &update)
             }
             result.reply.responses.append(.init(named, failure))
         }
@@ -73,7 +75,7 @@ extension Controller {
     }
 
     private func alter(
-        _ named: NamedResource, by changes: [SettingChange], from user: ActingUser?, keepingOthers: Bool,
+        _ named: NamedResource, by changes: [SettingChange], author: String?, keepingOthers: Bool,
         in update: inout SettingsUpdate
     ) throws(ControllerError) {
         let resource = try named.resource(nodeId, image)
@@ -84,7 +86,7 @@ extension Controller {
             try SettingAuthors.refuseKeys(in: changes)
             // AlterConfigs has to repeat every setting that should stay, so that says nothing about its sender's intent.
             let repeated = keepingOthers ? changes.map(\.name) : []
-            SettingAuthors.record(storableAuthor(user), in: &after, before: before, repeated: repeated)
+            SettingAuthors.record(author, in: &after, before: before, repeated: repeated)
         }
         try update.replace(resource, by: after)
     }

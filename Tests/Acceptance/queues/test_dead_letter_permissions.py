@@ -165,6 +165,16 @@ def test_a_denial_counts_for_a_user_who_reads_the_letters_by_a_wider_rule(team):
     team.await_letters("secret")
 
 
+def test_a_long_client_id_is_not_stored_with_an_author(team):
+    peer = sasl.Peer(team.broker).scram(team.name)
+    # With all of this id, the author would be longer than a setting may be.
+    peer.client_id = "x" * 32_767
+    setting = {"name": "share.delivery.count.limit", "value": "3"}
+    group = {"resourceType": 32, "resourceName": team.name, "configs": [setting]}
+    (response,) = peer.call("IncrementalAlterConfigs", 1, resources=[group])["responses"]
+    assert response["errorCode"] == 0
+
+
 @nightly
 def test_another_user_takes_over_from_a_deleted_author(team):
     team.name_dead_letter_topic(team.name)

@@ -54,9 +54,10 @@ public struct SettingAuthors: Sendable {
 
     /// Adds the authors to the configuration that a request leaves a group with.
     ///
+    /// - Parameter author: the sender's `ActingUser.stored`, which is encoded once for all groups of the request.
     /// - Parameter repeated: the settings that the user takes over even if their values stay the same.
     static func record(
-        _ user: ActingUser?, in after: inout [String: String], before: [String: String], repeated: [String]
+        _ author: String?, in after: inout [String: String], before: [String: String], repeated: [String]
     ) {
         for setting in settings {
             let key = keyPrefix + setting
@@ -64,7 +65,7 @@ public struct SettingAuthors: Sendable {
                 after[key] = nil
             } else if after[setting] != before[setting] || repeated.contains(setting) {
                 // A removal has an author too. The records that died by the setting may still wait for their letters.
-                after[key] = user?.stored
+                after[key] = author
             } else {
                 after[key] = before[key]
             }

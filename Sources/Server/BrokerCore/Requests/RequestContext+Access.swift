@@ -9,8 +9,10 @@ extension RequestContext {
     package var access: Access { session.identity.access }
 
     /// The client, for work that goes on after this request.
+    ///
+    /// Its client id is clipped, because one request can have it stored with thousands of settings.
     package var actingUser: ActingUser {
-        ActingUser(access.requester, clientID: Name(request.clientID), accounts: image.accounts)
+        ActingUser(access.requester, clientID: Name(request.clientID.clippedForAudit), accounts: image.accounts)
     }
 
     /// Whether the client may perform the operation. A refusal is audited.
