@@ -198,16 +198,17 @@ def test_a_missing_topic_is_created_only_if_the_authors_may(team):
 
 
 @nightly
-def test_letters_count_against_the_quota_of_their_author(team):
+@pytest.mark.parametrize("role", ["author", "worker"])
+def test_letters_count_against_the_quota_of_their_user(team, role):
     def set_quota(rate):
         entity = [{"entityType": "user", "entityName": team.name}]
         entry = {"entity": entity, "ops": [{"key": "producer_byte_rate", "value": rate}]}
         sasl.Peer(team.broker).scram("admin").call("AlterClientQuotas", 0, entries=[entry])
 
     jobs = [letter * 5_000 for letter in "abc"]
-    team.name_dead_letter_topic(team.name)
+    team.name_dead_letter_topic(team.name if role == "author" else "admin")
     set_quota(10.0)
-    team.reject(*jobs)
+    team.reject(*jobs, api=team.api if role == "worker" else team.admin)
     team.await_problem(f"User:{team.name} has used up the quota producer_byte_rate")
     assert team.letters() == jobs[:1]
     set_quota(1e9)

@@ -20,13 +20,17 @@ struct DeadLetterClearance {
         authors = SettingAuthors(in: partition.environment.view.image.configuration(of: group))
     }
 
-    /// The users whose quotas the letters count against. The last worker takes the place of an unknown author.
+    /// The users whose quotas the letters count against.
+    ///
+    /// The last worker is among them. Otherwise it could reject the jobs of an administrator's queue, reset the group, and
+    /// so write without a limit.
     var users: [ActingUser] {
         let known = authors.known.map(\.user)
+        if let worker = partition.lastWorker { return known + [worker] }
         guard !authors.settingsWithoutAuthor.isEmpty else { return known }
         let anonymous = ActingUser(
             Requester(.anonymous, hosts: []), clientID: "", accounts: environment.view.image.accounts)
-        return known + [partition.lastWorker ?? anonymous]
+        return known + [anonymous]
     }
 
     /// Returns why all letters have to wait, or nil if they need not. A missing permission is audited.
