@@ -271,12 +271,31 @@ def test_a_time_that_cannot_be_kept_makes_a_dead_letter(broker, queue):
     assert sorted(found) == [0, 1, 2, 3] and all(text in found[job] for job, text in enumerate(expected))
 
 
-def test_a_job_without_a_timestamp_comes_at_the_time_of_its_header(broker, queue):
+def add_without_timestamp(queue, number, *times):
+    headers = [(DELIVER_AT, str(each)) for each in times]
+    http_api.send(queue.producer, "jobs", [{"value": str(number), "timestamp": -1, "headers": headers}])
+
+
+def test_the_header_of_a_job_without_a_timestamp_is_judged_by_the_present(broker, queue):
     queue.set(DELAYS)
-    due = now_ms() + 500
-    http_api.send(queue.producer, "jobs", [{"value": "0", "timestamp": -1, "headers": [(DELIVER_AT, str(due))]}])
+    add_without_timestamp(queue, 0, now_ms() + 25 * HOUR)
+    add_without_timestamp(queue, 1, now_ms() + HOUR)
+    add_without_timestamp(queue, 2, now_ms() + 500)
     (job,) = take(broker, 1)
-    assert job["timestamp"] == -1 and now_ms() >= due
+    assert numbers([job]) == [2] and job["timestamp"] == -1
+    acknowledge(broker, accept=[job])
+    wait_until(lambda: queues.state_if_any(queue).get("dead") == 1)
+    assert "martlet.share.delay.max.ms" in reasons(queue)[0]
+    restart(broker)
+    add(queue, (3, None))
+    assert numbers(take(broker, 1)) == [3] and offered(broker) == []
+
+
+def test_a_fixed_delay_holds_a_job_without_a_timestamp(broker, queue):
+    queue.set(f"martlet.share.delay.ms={HOUR}")
+    add_without_timestamp(queue, 0)
+    http_api.send(queue.producer, "jobs", [{"value": "1", "timestamp": now_ms() - 2 * HOUR}])
+    assert numbers(take(broker, 1)) == [1] and offered(broker) == []
 
 
 def test_a_redrive_in_place_is_not_early(broker, queue):

@@ -83,6 +83,8 @@ extension InFlightRecords {
 /// A stored range is five varints: its distance from the one before, its length, its deliveries, its first portion, and
 /// its state. The state is the rest of its pause in milliseconds, a `DeadReason`, or `blockingCode`.
 extension InFlightRange {
+    /// The longest pause that can be stored, in milliseconds. It is almost 25 days.
+    static let longestPause = Int64(Int32.max)
     private static let blockingCode: Int64 = -64
 
     fileprivate init(from cursor: inout ByteCursor, within limits: Range<Int64>, now: Int64, elapsed: Int64)
@@ -91,7 +93,7 @@ extension InFlightRange {
         offsets = try cursor.offsets(within: limits)
         deliveries = Int16(try cursor.varlong(atLeast: 0, atMost: Int64(Int16.max)))
         firstPortion = try cursor.varlong(atLeast: 0, atMost: .max)
-        let stateCode = try cursor.varlong(atLeast: Self.blockingCode, atMost: Int64(Int32.max))
+        let stateCode = try cursor.varlong(atLeast: Self.blockingCode, atMost: Self.longestPause)
         if stateCode >= 0 {
             state = .available(from: now + max(stateCode - elapsed, 0))
         } else if let reason = DeadReason(rawValue: stateCode) {

@@ -63,9 +63,8 @@ public struct DelayRules: Equatable, Sendable {
         case .absent, .invalid, .at:
             break
         }
+        guard let timestamp = record.timestamp else { return .fromAdmission(record.requestedTime) }
         guard let due = dueTime(of: record) else { return .immediately }
-        // Without a timestamp, the length of the delay is unknown. That is no reason to give the record up.
-        guard let timestamp = record.timestamp else { return .at(due) }
         if longest > 0, case .at(let requested) = record.requestedTime, requested - timestamp > longest {
             return .never(.beyondLongestDelay)
         }
@@ -79,6 +78,8 @@ enum DeliveryTime: Equatable, Sendable {
     case immediately
     /// In milliseconds since 1970.
     case at(Int64)
+    /// The record has no timestamp, so the time at which the group admits it takes that place.
+    case fromAdmission(ScannedRecord.RequestedTime)
     /// The record becomes a dead letter.
     case never(DeadReason)
 }

@@ -142,10 +142,30 @@ extension InFlightRecords {
     }
 
     private mutating func admit(_ entry: KeyQueue.Entry, into admission: inout Admission) {
+        let state: InFlightRange.State =
+            switch entry.time {
+            case .immediately, .at: .available(from: admission.now)
+            case .never(let reason): .archiving(reason)
+            case .fromAdmission(let requested):
+                stateWithoutTimestamp(at: entry.offset, requestedTime: requested, admission: admission)
+            }
+        admit(entry.offset, as: state)
+        if case .available(let start) = state, start > admission.now { return }
         admission.add(entry.offset..<entry.offset + 1)
-        switch entry.time {
-        case .immediately, .at: admit(entry.offset, as: .available(from: admission.now))
-        case .never(let reason): admit(entry.offset, as: .archiving(reason))
+    }
+
+    /// A later leader could not find the time of such a record in the log. So it waits in `ranges`, like one that is retried.
+    private func stateWithoutTimestamp(
+        at offset: Int64, requestedTime: ScannedRecord.RequestedTime, admission: Admission
+    ) -> InFlightRange.State {
+        let record = ScannedRecord(offset: offset, timestamp: admission.wall, requestedTime: requestedTime)
+        switch deferralRules.delays.deliveryTime(of: record) {
+        case .immediately, .fromAdmission: return .available(from: admission.now)
+        case .never(let reason): return .archiving(reason)
+        case .at(let due):
+            let pause = max(due - admission.wall, 0)
+            guard pause <= InFlightRange.longestPause else { return .archiving(.beyondLongestDelay) }
+            return .available(from: admission.now + pause)
         }
     }
 
