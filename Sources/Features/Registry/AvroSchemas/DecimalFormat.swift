@@ -51,6 +51,13 @@ struct DecimalFormat {
     /// A change of base takes quadratic time, so larger decimals are shown as bytes.
     var isReadable: Bool { precision <= Limits.decimalDigits && size ?? 0 <= Limits.decimalBytes }
 
+    /// The steps of a `Budget` for converting between this many bytes and their text, which has at least `scale` digits.
+    func conversionSteps(byteCount: Int) -> Int {
+        guard isReadable else { return 0 }
+        let converted = min(byteCount, Limits.decimalBytes)
+        return (converted * converted + scale) / 32
+    }
+
     func text(of bytes: [UInt8]) throws(ValueError) -> String {
         guard bytes.count <= Limits.decimalBytes else {
             throw ValueError("expected a decimal of at most \(precision) digits, found \(bytes.count) bytes")

@@ -33,10 +33,10 @@ struct PayloadDecoder {
         case .primitive(.long): return type.readable(try reader.long(), notation)
         case .primitive(.float): return Self.number(Float(bitPattern: try reader.littleEndian()))
         case .primitive(.double): return Self.number(Double(bitPattern: try reader.littleEndian()))
-        case .primitive(.bytes): return try type.readable(reader.bytes(), notation)
+        case .primitive(.bytes): return try readable(reader.bytes(), as: type)
         case .primitive(.string): return .string(String(decoding: try reader.string(), as: UTF8.self))
         case .primitive: return .null
-        case .fixed(let size): return try type.readable(reader.readBytes(size), notation)
+        case .fixed(let size): return try readable(reader.readBytes(size), as: type)
         case .enumeration(let enumeration):
             let index = try reader.index(below: enumeration.symbols.count, of: "symbols")
             guard budget.spend(on: enumeration.symbols[index]) else { throw .tooLarge }
@@ -46,6 +46,13 @@ struct PayloadDecoder {
         case .record(let record): return try fields(of: record, depth: depth + 1)
         case .union(let union): return try branch(of: union, depth: depth + 1)
         }
+    }
+
+    private mutating func readable(_ bytes: UnsafeRawBufferPointer, as type: AvroType) throws(ValueError) -> JSON {
+        if case .decimal(let format) = type.logicalType {
+            guard budget.spend(format.conversionSteps(byteCount: bytes.count)) else { throw .tooLarge }
+        }
+        return try type.readable(bytes, notation)
     }
 
     private static func number(_ value: some BinaryFloatingPoint & CustomStringConvertible) -> JSON {

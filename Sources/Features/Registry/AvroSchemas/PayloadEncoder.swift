@@ -47,11 +47,16 @@ struct PayloadEncoder {
             payload.append(long: 0)
         default:
             if notation == .fieldDefault { try checkPrecision(ofDefault: value, as: graph[id]) }
+            let start = payload.count
             switch graph[id].scalar(from: value, notation) {
             case .integer(let number): payload.append(long: number)
             case .sized(let bytes) where !graph.isBareBytes: payload.append(withLength: bytes)
             case .sized(let bytes), .raw(let bytes): payload += bytes
             case nil: throw unexpected(value, for: id, notation)
+            }
+            // A text as short as `1e999`, or a field that is left out, can stand for a long decimal.
+            if case .decimal(let format) = graph[id].logicalType {
+                guard budget.spend(format.conversionSteps(byteCount: payload.count - start)) else { throw .tooLarge }
             }
         }
         guard payload.count <= Limits.encodedBytes else { throw .tooLarge }
@@ -83,12 +88,10 @@ struct PayloadEncoder {
     }
 
     /// The default of a decimal is given as bytes, which may hold more digits than a value is allowed to have.
-    private mutating func checkPrecision(ofDefault value: JSON, as type: AvroType) throws(ValueError) {
+    private func checkPrecision(ofDefault value: JSON, as type: AvroType) throws(ValueError) {
         guard case .decimal(let format) = type.logicalType, format.isReadable, let bytes = value.bytes(as: nil) else {
             return
         }
-        // A change of base takes quadratic time, and a small value can leave out many fields.
-        guard budget.spend(bytes.count * bytes.count / 32) else { throw .tooLarge }
         let text = try format.text(of: bytes)
         guard format.bytes(from: text) == nil else { return }
         throw ValueError(

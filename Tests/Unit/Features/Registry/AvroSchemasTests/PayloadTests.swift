@@ -22,6 +22,27 @@ struct PayloadTests {
         }
     }
 
+    @Test(arguments: [(scale: 0, text: "1e200"), (scale: 1_000, text: "0")])
+    func longDecimalsCountForTheLimitOfDecoding(scale: Int, text: String) throws {
+        let decimals = try schema(array("{'type':'bytes','logicalType':'decimal','precision':1000,'scale':\(scale)}"))
+        let payload = try decimals.encode(.array(Array(repeating: .string(text), count: 10)), messageIndexes: [])
+        func isDecoded(within steps: Int) -> Bool {
+            payload.withUnsafeBytes { (try? decimals.decode($0, within: steps, namingBranches: true)) != nil }
+        }
+        #expect(isDecoded(within: 10_000))
+        #expect(!isDecoded(within: 100))
+    }
+
+    @Test func longDecimalsCountForTheLimitOfEncoding() throws {
+        let decimals = try schema(
+            array("{'type':'fixed','name':'F','size':512,'logicalType':'decimal','precision':1000}"))
+        func isEncoded(count: Int) -> Bool {
+            (try? decimals.encode(.array(Array(repeating: .string("1"), count: count)), messageIndexes: [])) != nil
+        }
+        #expect(isEncoded(count: 100))
+        #expect(!isEncoded(count: 1_000))
+    }
+
     @Test func bytesAloneHaveNoLength() throws {
         let bytes = try schema("'bytes'")
         try bytes.validate([0x78])
