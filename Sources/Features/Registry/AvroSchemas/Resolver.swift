@@ -47,7 +47,12 @@ struct Resolver {
 
     private mutating func noteChangeOfUnit(from written: TypeID, to read: TypeID) {
         guard let count = unitChanges?.count, count < Limits.incompatibilities else { return }
-        guard let old = writer[written].unit, let new = reader[read].unit, old != new else { return }
+        var new = reader[read].unit
+        // A scale above the precision makes the logical type invalid, and readers then ignore it.
+        if case .decimal = writer[written].logicalType, new == nil, reader[read].kind == writer[written].kind {
+            new = "bytes that are no valid decimal"
+        }
+        guard let old = writer[written].unit, let new, old != new else { return }
         let path = reader.path(enclosingFields.reversed().map { ".\($0)" })
         unitChanges?.append(
             "at \(path.prefix(Limits.nameLength)), \(old) becomes \(new); Avro does not convert the stored numbers, "

@@ -27,6 +27,7 @@ struct CompatibilityTests {
         let changes = new.warnings(since: old).map { $0.prefix { $0 != ";" } }
         #expect(changes == ["at Order.f1.f0, a decimal with the scale 2 becomes a decimal with the scale 4"])
         #expect(try order(precision: 12, scale: 2).warnings(since: old).isEmpty)
+        #expect(try order(precision: 9, scale: 10).warnings(since: old).count == 1)
     }
 
     @Test func anotherUnitOfTimeGetsAWarning() throws {
