@@ -222,6 +222,24 @@ def test_get_ignores_a_tombstone_whose_key_has_other_bytes(own):
     assert "(offset 3 of" in own.run(f"get {topic} x", status=3).stderr
 
 
+def test_get_counts_the_unjudged_records_on_both_sides_of_a_tombstone(own):
+    topic = own.topic()
+    number, _ = identifiers(own, f"{topic}-key", {"schema": '"string"'})
+    unknown = {"key": framed(999_999, b"\x02x"), "value": b"v"}
+    store(own, topic, unknown, *3_000 * [{"key": b"y", "value": b"v"}], {"key": number + b"\x02x"}, unknown)
+    assert "left out 2 records" in own.run(f"get {topic} x", status=3).stderr
+
+
+def test_get_takes_members_in_any_order_and_compares_strings_by_their_bytes(own):
+    topic = own.topic()
+    number, _ = identifiers(own, f"{topic}-key", avro(id="string", n="int"))
+    composed = {"key": number + "\x04\u00e9\x02".encode(), "value": b"composed"}
+    decomposed = {"key": number + "\x06e\u0301\x02".encode(), "value": b"decomposed"}
+    store(own, topic, composed, decomposed)
+    for key in '{"id":"\u00e9","n":1}', '{"n":1,"id":"\u00e9"}':
+        assert own.words(f"get {topic} '{key}'") == ["composed"]
+
+
 def test_a_replay_into_the_same_topic_keeps_the_partition_of_a_key(own):
     topic = own.topic(*[{"key": "k", "value": str(n), "partition": n} for n in range(3)])
     own.run(f"replay {topic} {topic} --execute")

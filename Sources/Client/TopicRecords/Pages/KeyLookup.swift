@@ -12,17 +12,11 @@ import MartletSchemaClient
 /// its own bytes, so the search goes on for the others.
 package struct KeyLookup {
     private let client: Client
-    private let conditions: RecordConditions
     private let filter: RecordFilter
 
     package init(key: [UInt8], decoder: RecordDecoder, client: Client) {
-        self.init(conditions: RecordConditions(key: key), decoder: decoder, client: client)
-    }
-
-    private init(conditions: RecordConditions, decoder: RecordDecoder, client: Client) {
         self.client = client
-        self.conditions = conditions
-        filter = RecordFilter(conditions, decoder: decoder)
+        filter = RecordFilter(RecordConditions(key: key), decoder: decoder)
     }
 
     /// The records whose keys could not be decoded. Any of them may be the latest one of this key.
@@ -40,23 +34,18 @@ package struct KeyLookup {
             let deletedKey = record.value == nil ? record.key.map { Array($0) } : nil
             return (copy(record, partition), deletedKey, record.namesSchema)
         }
-        func search(by lookup: KeyLookup, latestTombstone: Copy?) {
+        func search(latestTombstone: Copy?) {
             let found = orFail(completion) { (latest: Latest?) in
                 guard let latest else { return completion(.success(latestTombstone)) }
                 guard let deletedKey = latest.deletedKey, latest.namesSchema || hasKeySubject(ranges) else {
                     return completion(.success(latest.copy))
                 }
-                search(by: lookup.excluding(deletedKey), latestTombstone: latestTombstone ?? latest.copy)
+                filter.restart(excludingKey: deletedKey)
+                search(latestTombstone: latestTombstone ?? latest.copy)
             }
-            lookup.findLatest(in: ranges, copy: describe, completion: found)
+            findLatest(in: ranges, copy: describe, completion: found)
         }
-        search(by: self, latestTombstone: nil)
-    }
-
-    private func excluding(_ storedKey: [UInt8]) -> KeyLookup {
-        var narrowed = conditions
-        narrowed.excludedKeys.insert(storedKey)
-        return KeyLookup(conditions: narrowed, decoder: filter.decoder, client: client)
+        search(latestTombstone: nil)
     }
 
     private func hasKeySubject(_ ranges: OffsetRanges) -> Bool {

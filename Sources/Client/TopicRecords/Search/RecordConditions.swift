@@ -4,8 +4,6 @@ import MartletFilterLanguage
 package struct RecordConditions {
     /// The whole key.
     package var key: [UInt8]?
-    /// Stored keys that do not count as `key`, although they are decoded to it.
-    var excludedKeys: Set<[UInt8]> = []
     /// Occurs in the key, the value or a header.
     package var text: String?
     /// Whether `text` is found in any case.

@@ -46,7 +46,10 @@ package final class RecordFilter {
     private let key: Needle?
     /// The key's bytes in the format of the topic's keys; nil without a format.
     private let encodedKey: Needle?
-    private let excludedKeys: Set<[UInt8]>
+    /// The key's `comparableText`; nil if it is not JSON.
+    private let keyAsJSON: [UInt8]?
+    /// The stored keys that do not match, although they are decoded to `key`.
+    private var excludedKeys: Set<[UInt8]> = []
     private let text: Needle?
     private let headers: [(name: Needle, value: Needle?)]
     private let fields: [FieldCondition]
@@ -64,7 +67,7 @@ package final class RecordFilter {
         self.decoder = decoder
         key = conditions.key.map(Needle.init(bytes:))
         encodedKey = conditions.key.flatMap { decoder.formats.key?.encode(text: $0) }.map(Needle.init(bytes:))
-        excludedKeys = conditions.excludedKeys
+        keyAsJSON = conditions.key.flatMap { try? JSON($0) }?.comparableText
         text = conditions.text.map { Needle($0, ignoresCase: conditions.ignoresCase) }
         headers = conditions.headers.map {
             let parts = $0.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map { Needle($0) }
@@ -127,6 +130,12 @@ package final class RecordFilter {
         return try? encoder?.encode(text: key, as: .key)
     }
 
+    /// Prepares another pass over the same records, in which those with this stored key do not match.
+    func restart(excludingKey storedKey: [UInt8]) {
+        excludedKeys.insert(storedKey)
+        unjudged = UnjudgedRecords()
+    }
+
     /// Returns whether a record matches, and counts it in `unjudged` if that is unknown.
     ///
     /// A caller that reports in steps, or that may read a record twice, uses `judge` and counts by itself.
@@ -177,7 +186,7 @@ package final class RecordFilter {
         case .undecodable(_, let reason): return key.bytes.contains(0) ? .unmet : .unknown(reason: reason)
         case .decoded(let decoded):
             let isSameString = decoded.json.stringValue?.utf8.elementsEqual(key.bytes) == true
-            return Outcome(isMet: isSameString || decoded.json == (try? JSON(key.bytes)))
+            return Outcome(isMet: isSameString || decoded.json.comparableText == keyAsJSON)
         }
     }
 
@@ -281,5 +290,17 @@ package final class RecordFilter {
                 }
             }
         }
+    }
+}
+
+extension JSON {
+    /// Equal for values that differ only in the order of their members. Unlike `==`, it tells Unicode's two forms of `é` apart.
+    fileprivate var comparableText: [UInt8] { withSortedMembers.serialized }
+
+    private var withSortedMembers: JSON {
+        if let elements { return .array(elements.map(\.withSortedMembers)) }
+        guard let members else { return self }
+        let sorted = members.sorted { Name($0.name) < Name($1.name) }
+        return .object(sorted.map { Member($0.name, $0.value.withSortedMembers) })
     }
 }
