@@ -205,6 +205,15 @@ def test_plain_text_stays_plain_in_a_topic_with_subjects(own):
     assert stored(own, topic) == 2 * [(b"k", b"v")]
 
 
+def test_a_key_that_was_not_decoded_is_not_encoded_twice(own):
+    topic = own.topic()
+    _, guid = identifiers(own, f"{topic}-key", {"schema": '"string"'})
+    store(own, topic, {"key": framed(1, b"\x02x")}, {"key": b"\x02x", "headers": [("__key_schema_id", guid)]})
+    for line in own.objects(f"consume {topic} --until-end"):
+        refused = own.run(f"produce {topic} --json --key-schema {topic}-key", status=1, input=json.dumps(line))
+        assert "encoded twice" in refused.stderr
+
+
 def test_the_bits_of_a_nan_key_and_a_binary_header_name_are_kept(own):
     header = {"key": "\ufffd", "keyOriginal": "/w==", "value": None}
     topic = own.topic({"keyBase64": "/8AAAQ==", "value": "", "headers": [header]})

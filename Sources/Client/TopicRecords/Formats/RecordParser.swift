@@ -175,6 +175,10 @@ package struct RecordParser {
                 continue
             }
             var bytes = part == .key ? record.key : record.value
+            if wasReadAsText, record.namesSchema(of: part) {
+                throw LineError(
+                    description: "its \(part) has a schema already, but was not decoded; it would be encoded twice")
+            }
             do throws(PayloadError) {
                 // A null that names a schema was decoded from a payload, so it is no tombstone.
                 if let value, value != .null || origin.framing != nil {
@@ -309,6 +313,15 @@ package struct RecordParser {
         case "deliverAt": LineError(description: "\"deliverAt\" is not a number of milliseconds since 1970")
         default: LineError(description: "\"\(name)\" is not a whole number of 0 or more")
         }
+    }
+}
+
+extension ProducerRecord {
+    /// Whether a header, or else the start of the key or the value, has a schema's id or GUID.
+    fileprivate func namesSchema(of part: RecordPart) -> Bool {
+        let header = headers.last { part.header.utf8.elementsEqual($0.key) }?.value
+        guard let bytes = header ?? (part == .key ? key : value) else { return false }
+        return bytes.withUnsafeBytes { (try? FramedPayload($0, part, header: nil)) != nil }
     }
 }
 
