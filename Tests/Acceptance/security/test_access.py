@@ -113,6 +113,17 @@ def test_a_denial_of_nobody_is_refused_or_warned_of(broker):
     assert "there is no user 'Alice'" in run(broker, "apply -", stdin=denial).stderr
 
 
+def test_users_whose_names_differ_only_in_their_unicode_form_are_two(broker):
+    composed = "jos\u00e9"
+    decomposed = "jose\u0301"
+    call(broker, f"user add {composed}", stdin="a-long-password\n")
+    assert "there is no user" in run(broker, f"acl deny {decomposed} reader t").stderr
+    call(broker, f"user add {decomposed}", stdin="a-long-password\n")
+    assert {composed, decomposed} <= set(call(broker, "user list").split())
+    call(broker, f"user delete {decomposed}")
+    assert {composed, decomposed} & set(call(broker, "user list").split()) == {composed}
+
+
 def test_kafkas_filters_leave_subjects_alone_and_doctor_finds_rules_that_match_nothing(broker):
     call(broker, "acl grant ANONYMOUS admin --cluster --subject 'com.shop.*'")
     mistake = {

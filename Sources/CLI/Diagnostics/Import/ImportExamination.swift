@@ -220,7 +220,7 @@ package final class ImportExamination {
 
     private func queryUsers(_ side: Side, _ next: @escaping () -> Void) {
         client(side).admin.users.describe(
-            completion: note(.users, of: side, next) { self.facts[keyPath: side].users = Set($0.keys) })
+            completion: note(.users, of: side, next) { self.facts[keyPath: side].users = Set($0.keys.map(\.text)) })
     }
 
     // MARK: The speed

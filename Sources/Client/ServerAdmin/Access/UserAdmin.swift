@@ -15,26 +15,26 @@ public struct UserAdmin {
     package let client: Client
 
     /// The users who have a password, with the mechanisms that it is kept for.
-    public func describe(completion: @escaping (Result<[String: [ScramMechanism]], ClientError>) -> Void) {
+    public func describe(completion: @escaping (Result<[Name: [ScramMechanism]], ClientError>) -> Void) {
         describeCredentials { result in
             completion(result.map { users in users.mapValues { $0.map(\.mechanism) } })
         }
     }
 
     /// The users who have a password, with what a broker tells about each of their credentials.
-    package func describeCredentials(completion: @escaping AdminCompletion<[String: [DescribedCredential]]>) {
+    package func describeCredentials(completion: @escaping AdminCompletion<[Name: [DescribedCredential]]>) {
         var request = DescribeUserScramCredentialsRequest()
         // Empty means all.
         request.users = []
         client.send(request) { result in
             completion(
-                result.flatMap { response -> Result<[String: [DescribedCredential]], ClientError> in
+                result.flatMap { response -> Result<[Name: [DescribedCredential]], ClientError> in
                     guard response.errorCode == .none else {
                         return .failure(
                             ClientError(response.errorCode, response.errorMessage, doing: "listing the users"))
                     }
                     let users = response.results.map {
-                        ($0.user, $0.credentialInfos.compactMap(DescribedCredential.init))
+                        (Name($0.user), $0.credentialInfos.compactMap(DescribedCredential.init))
                     }
                     return .success(Dictionary(users, uniquingKeysWith: +))
                 })
@@ -47,7 +47,7 @@ public struct UserAdmin {
             completion(
                 result.map { users in
                     users.sorted { $0.key < $1.key }.map {
-                        UserSummary(name: $0, mechanisms: $1.map(\.sasl.rawValue).sorted())
+                        UserSummary(name: $0.text, mechanisms: $1.map(\.sasl.rawValue).sorted())
                     }
                 })
         }
@@ -57,7 +57,7 @@ public struct UserAdmin {
     /// users cannot be read.
     package func lacksPassword(_ principal: Principal, completion: @escaping (Bool) -> Void) {
         guard let name = principal.passwordUser else { return completion(false) }
-        describe { completion((try? $0.get()).map { $0[name] == nil } ?? false) }
+        describe { completion((try? $0.get()).map { $0[Name(name)] == nil } ?? false) }
     }
 
     /// Adds a user, or replaces the password. Kafka takes one mechanism in a request, so after a failure some mechanisms may have
@@ -88,8 +88,8 @@ public struct UserAdmin {
 
     /// Deletes a user's password for one mechanism after another. Fails with RESOURCE_NOT_FOUND if there is none.
     public func delete(_ user: String, completion: @escaping (Result<Void, ClientError>) -> Void) {
-        let described = orFail(completion) { (users: [String: [ScramMechanism]]) in
-            guard let mechanisms = users[user] else {
+        let described = orFail(completion) { (users: [Name: [ScramMechanism]]) in
+            guard let mechanisms = users[Name(user)] else {
                 return completion(
                     .failure(ClientError(.broker(.resourceNotFound), "there is no user \(user.printable)")))
             }

@@ -207,9 +207,9 @@ final class ClusterStateReader {
     }
 
     private func readUsers(completion: @escaping AdminCompletion<Void>) {
-        let described = orFail(completion) { [self] (stored: [String: [ScramMechanism]]) in
-            state.userNames = Set(stored.keys.map { Name($0) })
-            let existing = declarations.users.filter { stored[$0.name.text] != nil }
+        let described = orFail(completion) { [self] (stored: [Name: [ScramMechanism]]) in
+            state.userNames = Set(stored.keys)
+            let existing = declarations.users.filter { stored[$0.name] != nil }
             for user in existing { state.users[user.name] = .unknown }
             passwords.compare(storedFor: stored) { [self] result in
                 completion(result.map { compared in state.users.merge(compared) { _, new in new } })

@@ -27,13 +27,13 @@ final class PasswordComparison {
 
     /// Compares the passwords of those users who have both a stored and a declared one. It fails if a connection does.
     func compare(
-        storedFor stored: [String: [ScramMechanism]],
+        storedFor stored: [Name: [ScramMechanism]],
         completion: @escaping AdminCompletion<[Name: ClusterState.Password]>
     ) {
         var results: [Name: ClusterState.Password] = [:]
         var logins: [(user: Name, password: String, mechanism: ScramMechanism)] = []
         for (user, password) in declared.sorted(by: { $0.key < $1.key }) {
-            guard let storedMechanisms = stored[user.text] else { continue }
+            guard let storedMechanisms = stored[user] else { continue }
             if contradictsOwnLogin(user: user, password: password) {
                 results[user] = .different
             } else if Set(storedMechanisms) != Set(ScramMechanism.allCases) {
