@@ -44,6 +44,8 @@ package struct ClusterState: Sendable {
     package var mirrored: Set<MirroredRule> = []
     /// False if the caller may not read the settings of `authorizer`, which then has their defaults.
     package var knowsAuthorizerSettings = true
+    /// False while the brokers only observe what the ACLs would refuse.
+    package var enforcesAcls = true
     /// False at Apache Kafka, which has no ACLs for the subjects of a schema registry.
     package var hasSubjectAcls = true
     /// False below the feature level from which brokers accept ACLs for subnets.

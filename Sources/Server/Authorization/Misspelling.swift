@@ -9,8 +9,8 @@ public enum Misspelling: Sendable, CustomStringConvertible {
     case list
     /// As in `eve*` and `Group:*`.
     case wildcard
-    /// As in `CN=eve, O=shop`. The subject of a certificate is written as RFC 2253 says.
-    case spaceInSubject
+    /// As in `CN=eve, O=shop` and `/O=shop/CN=eve`. The subject of a certificate is written as RFC 2253 says.
+    case notationOfSubject
     /// As in `${USER}`, `"eve"` and `User:User:eve`.
     case templateRemnant
 
@@ -33,8 +33,9 @@ public enum Misspelling: Sendable, CustomStringConvertible {
             self = .wildcard
         } else if name.contains("=") {
             // The subject of a certificate has commas, and may have a star, as in `CN=*.example.com,O=Shop\, Inc.`.
-            guard name.replacing("\\,", with: "").contains(", ") || name.contains(" = ") else { return nil }
-            self = .spaceInSubject
+            let hasSpaces = name.replacing("\\,", with: "").contains(", ") || name.contains(" = ")
+            guard hasSpaces || name.hasPrefix("/") else { return nil }
+            self = .notationOfSubject
         } else if name.contains(",") || name.contains(";") {
             self = .list
         } else if name.contains("*") {
@@ -55,7 +56,8 @@ public enum Misspelling: Sendable, CustomStringConvertible {
         case .invisibleCharacter: "There must be no space before the name or after it, and no control character in it."
         case .list: "A comma or a semicolon does not separate names. Give each name by itself."
         case .wildcard: "A * in this name is no wildcard."
-        case .spaceInSubject: "The subject of a certificate has no spaces around its commas and equals signs."
+        case .notationOfSubject:
+            "The subject of a certificate is written as CN=eve,O=shop, with no spaces around its commas and equals signs."
         case .templateRemnant:
             "The name begins with a quote, a bracket, a variable or a type, which would be part of it."
         }

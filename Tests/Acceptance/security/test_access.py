@@ -107,6 +107,7 @@ def test_revoking_a_denial_that_never_matched_keeps_its_replacement(broker):
 def test_a_denial_of_nobody_is_refused_or_warned_of(broker):
     for arguments in "alice,bob reader t", "'Group:*' reader t", "alice reader s,t", "alice reader --group a,b":
         assert run(broker, f"acl deny {arguments}").returncode == 2, arguments
+    assert "CN=eve,O=shop" in run(broker, "acl deny /O=shop/CN=eve reader t").stderr
     assert call(broker, "acl list") == ""
     assert "super.users" in run(broker, "acl deny admin reader t").stderr
     denial = "acls: [{principal: Alice, permission: deny, role: reader, topics: t}]\n"
@@ -325,6 +326,9 @@ def test_nothing_keeps_a_broker_observing_against_the_operator(broker):
     )
     call(broker, f"config set --broker default {observe}")
     assert "no ACL is enforced" in broker.log_text() and "only observed" in run(broker, "doctor").stdout
+    denial = "acls: [{principal: alice, permission: deny, role: reader, topics: t}]\n"
+    for line in "apply -", "acl deny alice writer t", "acl revoke alice reader t":
+        assert "nobody loses access" in run(broker, line, stdin=denial).stderr
     call(broker, "topic describe orders.eu", user="alice")
     broker.settings["martlet.authorizer.mode"] = "enforce"
     broker.restart_after_kill()

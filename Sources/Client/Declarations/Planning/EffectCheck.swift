@@ -50,7 +50,7 @@ struct EffectCheck {
 
     func warnings(about changes: [Change]) -> [Plan.Warning] {
         let declaredUsers = Set(declarations.users.map(\.name))
-        var warnings = Set(remainingAccess(after: changes))
+        var warnings = Set(remainingAccess(after: changes) + similarGrants(after: changes) + similarUsers)
         for change in changes {
             guard let reason = doubt(about: change.action, declaredUsers: declaredUsers) else { continue }
             warnings.insert(Plan.Warning(line: change.line, reason: reason))
@@ -60,6 +60,9 @@ struct EffectCheck {
 
     private func doubt(about action: Change.Action, declaredUsers: Set<Name>) -> String? {
         switch action {
+        case .addRule(let rule) where rule.permission == .deny && !cluster.enforcesAcls,
+            .removeRule(let rule) where rule.permission == .allow && !cluster.enforcesAcls:
+            return "nobody loses access while martlet.authorizer.mode is observe"
         case .addRule(let rule) where rule.permission == .deny:
             if cluster.authorizer.isSuperUser(Requester(rule.principal, hosts: [])) {
                 return "no denial applies to \(rule.principal), who is among super.users"
@@ -83,6 +86,33 @@ struct EffectCheck {
             return Misspelling(ofName: user.text).map { "'\(user)' is a new user. \($0)" }
         default:
             return nil
+        }
+    }
+
+    /// The grants that stay, and read like an absent one. They differ in case, in their Unicode form (which `String` ignores),
+    /// or in having the literal name `orders*` instead of that prefix.
+    private func similarGrants(after changes: [Change]) -> [Plan.Warning] {
+        let declared = Set(declarations.acls.flatMap(\.rules))
+        let kept = cluster.authorizer.applying(changes).acls.all.filter {
+            $0.permission == .allow && !declared.contains($0)
+        }
+        let keptByText = Dictionary(grouping: kept) { $0.canonical.text.lowercased() }
+        return declarations.acls.filter { $0.presence == .absent }.flatMap { acl in
+            let similar = acl.rules.flatMap { keptByText[$0.canonical.text.lowercased()] ?? [] }
+            return similar.map { rule in
+                Plan.Warning(
+                    line: acl.line, reason: "a similar rule with a \(rule.pattern.kind) pattern stays: \(rule.text)")
+            }
+        }
+    }
+
+    /// The users who stay, and differ from an absent one only in case or in their Unicode form.
+    private var similarUsers: [Plan.Warning] {
+        let kept = (cluster.userNames ?? []).subtracting(declarations.users.map(\.name))
+        let keptByText = Dictionary(grouping: kept) { $0.text.lowercased() }
+        return declarations.users.filter { $0.presence == .absent }.flatMap { user in
+            let similar = keptByText[user.name.text.lowercased()] ?? []
+            return similar.map { Plan.Warning(line: user.line, reason: "a user with a similar name stays: \($0)") }
         }
     }
 

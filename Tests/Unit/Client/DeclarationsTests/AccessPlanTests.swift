@@ -91,6 +91,22 @@ struct AccessPlanTests {
         #expect(reasons.elementsEqual(expected) { $0.hasPrefix($1) }, "\(reasons)")
     }
 
+    @Test mutating func whatStaysAndReadsLikeAnAbsentThingIsWarnedOf() {
+        cluster.userNames = ["eve"]
+        store(rule("eve", .read), rule("jos\u{E9}", .read), rule("bob", .read, on: .group("a*")), rule("ann", .read))
+        declare(.absent, rule("Eve", .read), rule("jose\u{301}", .read), rule("Ann", .read))
+        declare(.absent, AclBinding(.allow, .user("bob"), .read, ResourcePattern(.group, "a", .prefixed)))
+        declare(.absent, user: "Eve")
+        declare(.present, rule("ann", .read))
+        let expected = [
+            "a similar rule with a literal pattern stays: allow User:bob to read group a*",
+            "a similar rule with a literal pattern stays: allow User:eve to read topic orders",
+            "a similar rule with a literal pattern stays: allow User:jos\u{E9} to read topic orders",
+            "a user with a similar name stays: eve",
+        ]
+        #expect(plan().warnings.map(\.reason) == expected)
+    }
+
     @Test mutating func aRunThatStopsHalfwayOpensNothing() {
         let grant = rule("shop", .read)
         let denial = rule("shop", .write, .deny)

@@ -68,6 +68,7 @@ struct AclDenyCommand: ParsableCommand {
             if case .success(let policy) = result, policy.authorizer.isSuperUser(Requester(principal, hosts: [])) {
                 session.terminal.warn("no denial applies to \(principal), who is among super.users")
             }
+            if case .success(let policy) = result { session.warnIfObserving(policy) }
             session.noteIfUnknown(principal) { session.finish() }
         }
     }
@@ -117,6 +118,7 @@ struct AclRevokeCommand: ParsableCommand {
         session.admin.acls.policy { result in
             // The caller may just have revoked their own permission to read the rules.
             guard case .success(var policy) = result else { return completion() }
+            if !deny { session.warnIfObserving(policy) }
             // Kafka's brokers learn of a change a moment after it was made.
             policy.rules.removeAll { removed.contains($0) }
             let rulings = named.compactMap(policy.authorizer.remainingAccess(after:))
@@ -173,6 +175,10 @@ struct AclSuggestCommand: ParsableCommand {
 }
 
 extension ClusterSession {
+    fileprivate func warnIfObserving(_ policy: AccessPolicy) {
+        if policy.isObserving { terminal.warn("nobody loses access while martlet.authorizer.mode is observe") }
+    }
+
     /// Adds rules and prints them, or fails the command.
     fileprivate func add(_ rules: [AclBinding], _ output: OutputOptions, completion: @escaping () -> Void) {
         admin.acls.create(

@@ -160,6 +160,7 @@ final class ClusterStateReader {
                 state.authorizer = policy.authorizer
                 state.mirrored.formUnion(policy.mirrored)
                 state.knowsAuthorizerSettings = policy.areSettingsKnown
+                state.enforcesAcls = !policy.isObserving
                 state.hasSubjectAcls = policy.isOfMartlet
                 if policy.areSettingsKnown {
                     completion(.success(()))
