@@ -67,7 +67,7 @@ struct BranchChooser {
             return record.fields.indices.allSatisfy {
                 given.contains($0) || graph.omitted(record.fields[$0], notation) != nil
             }
-        default: return type.scalar(from: value, notation) != nil
+        default: return try type.scalar(from: value, notation, spending: &budget) != nil
         }
     }
 }

@@ -47,16 +47,11 @@ struct PayloadEncoder {
             payload.append(long: 0)
         default:
             if notation == .fieldDefault { try checkPrecision(ofDefault: value, as: graph[id]) }
-            let start = payload.count
-            switch graph[id].scalar(from: value, notation) {
+            switch try graph[id].scalar(from: value, notation, spending: &budget) {
             case .integer(let number): payload.append(long: number)
             case .sized(let bytes) where !graph.isBareBytes: payload.append(withLength: bytes)
             case .sized(let bytes), .raw(let bytes): payload += bytes
             case nil: throw unexpected(value, for: id, notation)
-            }
-            // A text as short as `1e999`, or a field that is left out, can stand for a long decimal.
-            if case .decimal(let format) = graph[id].logicalType {
-                guard budget.spend(format.conversionSteps(byteCount: payload.count - start)) else { throw .tooLarge }
             }
         }
         guard payload.count <= Limits.encodedBytes else { throw .tooLarge }

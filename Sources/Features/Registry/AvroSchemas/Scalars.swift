@@ -40,7 +40,20 @@ extension AvroType {
     }
 
     /// Nil if the value does not fit, or if this type contains others.
-    func scalar(from value: JSON, _ notation: Notation) -> Scalar? {
+    ///
+    /// A decimal is charged to the budget, since a text as short as `1e999`, or a field that is left out, can stand for a long one.
+    func scalar(from value: JSON, _ notation: Notation, spending budget: inout Budget) throws(ValueError) -> Scalar? {
+        let result = scalar(from: value, notation)
+        guard case .decimal(let format) = logicalType else { return result }
+        switch result {
+        case .sized(let bytes), .raw(let bytes):
+            guard budget.spend(format.conversionSteps(byteCount: bytes.count)) else { throw .tooLarge }
+        case .integer, nil: break
+        }
+        return result
+    }
+
+    private func scalar(from value: JSON, _ notation: Notation) -> Scalar? {
         let logicalType = notation == .fieldDefault ? nil : logicalType
         switch (shape, value) {
         case (.primitive(.null), .null): return .raw([])
