@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletFilterLanguage
 import MartletKafkaClientCore
+import MartletProtobufSchemas
 import MartletRecords
 import MartletRegistryProtocol
 import MartletSchemaRegistry
@@ -48,6 +49,8 @@ package final class RecordFilter {
     private let encodedKey: Needle?
     /// The key's `comparableText`; nil if it is not JSON.
     private let keyAsJSON: [UInt8]?
+    /// The same for the Protobuf message of the last record that had one.
+    private var keyAsMessage: (schema: SchemaIdentifier, message: String, text: [UInt8]?)?
     /// The stored keys that do not match, although they are decoded to `key`.
     private var excludedKeys: Set<[UInt8]> = []
     private let text: Needle?
@@ -185,9 +188,24 @@ package final class RecordFilter {
         // Decoded keys are text, so a binary key can be equal only to the stored bytes.
         case .undecodable(_, let reason): return key.bytes.contains(0) ? .unmet : .unknown(reason: reason)
         case .decoded(let decoded):
-            let isSameString = decoded.json.stringValue?.utf8.elementsEqual(key.bytes) == true
-            return Outcome(isMet: isSameString || decoded.json.comparableText == keyAsJSON)
+            if decoded.json.stringValue?.utf8.elementsEqual(key.bytes) == true { return .met }
+            let text = decoded.json.comparableText
+            return Outcome(isMet: text == keyAsJSON || text == comparableText(of: key, asMessageOf: decoded))
         }
+    }
+
+    /// Protobuf writes the key `{"id": 7, "zone": 0}` so that it is read as `{"id": "7"}`. Both have to find the record.
+    private func comparableText(of key: Needle, asMessageOf decoded: DecodedPart) -> [UInt8]? {
+        guard case .schema(let identifier, let message?) = decoded.encoding,
+            let schema = decoded.decodedBy?.schema as? ProtobufSchema
+        else { return nil }
+        if let last = keyAsMessage, last.schema == identifier, last.message == message { return last.text }
+        guard let indexes = schema.messageIndexes(ofMessage: message) else { return nil }
+        let payload = try? schema.encode(JSON(key.bytes), messageIndexes: indexes)
+        let readBack = payload?.withUnsafeBytes { try? schema.decode($0, messageIndexes: indexes) }
+        let text = readBack?.comparableText
+        keyAsMessage = (schema: identifier, message: message, text: text)
+        return text
     }
 
     private func search(_ record: ConsumedRecord, in partition: TopicPartition, for text: Needle) -> Outcome {
