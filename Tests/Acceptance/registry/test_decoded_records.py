@@ -246,7 +246,7 @@ def test_get_takes_members_in_any_order_and_compares_strings_by_their_bytes(own)
     decomposed = {"key": number + "\x06e\u0301\x02".encode(), "value": b"decomposed"}
     store(own, topic, composed, decomposed)
     for key in '{"id":"\u00e9","n":1}', '{"n":1,"id":"\u00e9"}':
-        assert own.words(f"get {topic} '{key}'") == ["composed"]
+        assert own.words(f"get {topic} {key}") == ["composed"]
 
 
 def test_get_finds_a_protobuf_key_by_the_json_that_wrote_it(own):
@@ -254,8 +254,8 @@ def test_get_finds_a_protobuf_key_by_the_json_that_wrote_it(own):
     identifiers(own, f"{topic}-key", protobuf("message Key { int64 id = 1; int32 zone = 2; }"))
     key = {"id": 7, "zone": 0}
     own.run(f"produce {topic} --json --key-schema {topic}-key", input=json.dumps({"key": key, "value": "v"}))
-    assert own.words(f"get {topic} '{json.dumps(key)}'") == ["v"]
-    own.run(f"get {topic} '{json.dumps(key | {'zone': 1})}'", status=3)
+    assert own.words(f'get {topic} {{"id":7,"zone":0}}') == ["v"]
+    own.run(f'get {topic} {{"id":7,"zone":1}}', status=3)
 
 
 def test_a_replay_into_the_same_topic_keeps_the_partition_of_a_key(own):
