@@ -205,6 +205,20 @@ def test_plain_text_stays_plain_in_a_topic_with_subjects(own):
     assert stored(own, topic) == 2 * [(b"k", b"v")]
 
 
+@pytest.mark.parametrize(
+    ("wide", "narrow", "number"), [("double", "float", 0.123456789012), ("long", "double", 2**53 + 1)]
+)
+def test_another_schema_does_not_round_a_number(own, wide, narrow, number):
+    source = own.topic()
+    target = own.topic()
+    Registry(own.broker).register(f"{source}-value", avro(n=wide))
+    Registry(own.broker).register(f"{target}-value", avro(n=narrow))
+    Api(own.broker).produce(source, *[{"value": {"n": n}, "partition": 0} for n in (7, number)])
+    exact, rounded = decoded(own, source)
+    own.write(target, exact)
+    assert all("would round the number" in reason for reason in refusals(own, target, rounded))
+
+
 def test_a_key_that_was_not_decoded_is_not_encoded_twice(own):
     topic = own.topic()
     _, guid = identifiers(own, f"{topic}-key", {"schema": '"string"'})

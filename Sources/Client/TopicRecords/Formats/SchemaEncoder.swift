@@ -105,12 +105,20 @@ package struct SchemaEncoder: Sendable {
             let originalPrefix = wasInHeader ? nil : SchemaPrefix(of: original, part: part, type: type)
             if let originalPrefix, originalPrefix.namesSameMessage(as: prefix) { prefix = originalPrefix }
             payload = Array(original.dropFirst(originalPrefix?.bytes.count ?? 0))
-            guard decodes(payload, to: value, messageIndexes: prefix.messageIndexes) else {
+            // The texts are compared, because Swift calls strings equal that differ in their Unicode normalization.
+            let decoded = decode(payload, expecting: value, messageIndexes: prefix.messageIndexes)
+            guard decoded?.serialized == value.serialized else {
                 throw PayloadError(part.refusalOfChangedOriginal)
             }
         } else {
             do { payload = try schema.encode(value, messageIndexes: prefix.messageIndexes) } catch {
                 throw PayloadError("the \(part) does not fit \(title): \(error)")
+            }
+            if let former = origin.framing?.identifier, former != prefix.identifier,
+                let decoded = decode(payload, expecting: value, messageIndexes: prefix.messageIndexes),
+                let number = value.firstNumber(roundedIn: decoded)
+            {
+                throw PayloadError("\(title) would round the number \(number) in the \(part)")
             }
         }
 
@@ -126,16 +134,14 @@ package struct SchemaEncoder: Sendable {
         return .guid(guid)
     }
 
-    /// Compares the texts, because Swift calls strings equal that differ in their Unicode normalization.
-    private func decodes(_ payload: [UInt8], to value: JSON, messageIndexes: [Int]) -> Bool {
-        let text = value.serialized
-        let decoded = try? payload.withUnsafeBytes { bytes -> JSON in
+    /// Returns nil if the payload does not fit, or would become much larger than the expected value.
+    private func decode(_ payload: [UInt8], expecting value: JSON, messageIndexes: [Int]) -> JSON? {
+        try? payload.withUnsafeBytes { bytes -> JSON in
             guard let avro = schema as? AvroSchema else {
                 return try schema.decode(bytes, messageIndexes: messageIndexes)
             }
-            return try avro.decode(bytes, within: Self.decodingSteps + text.count, namingBranches: true)
+            return try avro.decode(bytes, within: Self.decodingSteps + value.serialized.count, namingBranches: true)
         }
-        return decoded?.serialized == text
     }
 
     private func messageIndexes(forRecordNaming message: String?) throws(PayloadError) -> [Int] {
@@ -150,5 +156,22 @@ package struct SchemaEncoder: Sendable {
             throw PayloadError("\(title) has no Protobuf message \(name)")
         }
         return indexes
+    }
+}
+
+extension JSON {
+    /// The first number whose place in `copy` has another number. Protobuf's 64-bit integers are strings.
+    fileprivate func firstNumber(roundedIn copy: JSON) -> String? {
+        if let members, let copied = copy.members {
+            let copies = Dictionary(copied.map { ($0.name, $0.value) }) { first, _ in first }
+            return members.compactMap { $0.value.firstNumber(roundedIn: copies[$0.name] ?? .null) }.first
+        }
+        if let elements, let copied = copy.elements {
+            return zip(elements, copied).compactMap { $0.firstNumber(roundedIn: $1) }.first
+        }
+        let text = stringValue ?? description
+        guard case .number(let copied) = copy, text != copied, let number = Double(text) else { return nil }
+        guard let integer = Int128(text) else { return number == Double(copied) ? nil : text }
+        return integer == Double(copied).flatMap { Int128(exactly: $0) } ? nil : text
     }
 }
