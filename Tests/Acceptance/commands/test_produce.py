@@ -104,10 +104,12 @@ def test_a_broker_that_does_not_come_back_leaves_lines_in_doubt(make_broker):
 
 
 def test_lines_without_a_response_may_be_written(make_broker):
-    broker = make_broker().start()
+    broker = make_broker(settings={"martlet.shards": 1}).start()
     with start(broker, "frozen", "--delivery-timeout", "3") as command:
         feed(command, ["1"])
         wait_for(broker, "frozen", ["1"])
+        # As in the previous test, only a later request to the only shard shows that the first line has its response.
+        assert consumed(broker, "frozen") == ["1"]
         broker.suspend()
         feed(command, ["2"])
         try:
