@@ -219,6 +219,18 @@ def test_another_schema_does_not_round_a_number(own, wide, narrow, number):
     assert all("would round the number" in reason for reason in refusals(own, target, rounded))
 
 
+def test_another_schema_does_not_round_a_number_in_a_named_branch(own):
+    source = own.topic()
+    target = own.topic()
+    wide, narrow = ({"type": "map", "values": name} for name in ("double", "float"))
+    record = {"type": "record", "name": "Inner", "fields": [{"name": "x", "type": "double"}]}
+    Registry(own.broker).register(f"{source}-value", avro(n=[record, wide]))
+    Registry(own.broker).register(f"{target}-value", avro(n=["null", narrow]))
+    Api(own.broker).produce(source, {"value": {"n": {"map": {"x": 0.123456789012}}}})
+    (rounded,) = decoded(own, source)
+    assert all("would round the number" in reason for reason in refusals(own, target, rounded))
+
+
 def test_a_key_that_was_not_decoded_is_not_encoded_twice(own):
     topic = own.topic()
     _, guid = identifiers(own, f"{topic}-key", {"schema": '"string"'})

@@ -105,20 +105,13 @@ package struct SchemaEncoder: Sendable {
             let originalPrefix = wasInHeader ? nil : SchemaPrefix(of: original, part: part, type: type)
             if let originalPrefix, originalPrefix.namesSameMessage(as: prefix) { prefix = originalPrefix }
             payload = Array(original.dropFirst(originalPrefix?.bytes.count ?? 0))
-            // The texts are compared, because Swift calls strings equal that differ in their Unicode normalization.
-            let decoded = decode(payload, expecting: value, messageIndexes: prefix.messageIndexes)
-            guard decoded?.serialized == value.serialized else {
-                throw PayloadError(part.refusalOfChangedOriginal)
-            }
+            try checkOriginal(payload, equals: value, as: part, messageIndexes: prefix.messageIndexes)
         } else {
             do { payload = try schema.encode(value, messageIndexes: prefix.messageIndexes) } catch {
                 throw PayloadError("the \(part) does not fit \(title): \(error)")
             }
-            if let former = origin.framing?.identifier, former != prefix.identifier,
-                let decoded = decode(payload, expecting: value, messageIndexes: prefix.messageIndexes),
-                let number = value.firstNumber(roundedIn: decoded)
-            {
-                throw PayloadError("\(title) would round the number \(number) in the \(part)")
+            if let former = origin.framing?.identifier, former != prefix.identifier {
+                try checkNumbers(of: value, areKeptIn: payload, as: part, messageIndexes: prefix.messageIndexes)
             }
         }
 
@@ -129,18 +122,38 @@ package struct SchemaEncoder: Sendable {
         return payload
     }
 
+    private func checkOriginal(_ payload: [UInt8], equals value: JSON, as part: RecordPart, messageIndexes: [Int])
+        throws(PayloadError)
+    {
+        // The texts are compared, because Swift calls strings equal that differ in their Unicode normalization.
+        let text = value.serialized
+        let decoded = decode(payload, expectedSize: text.count, messageIndexes: messageIndexes)
+        guard decoded?.serialized == text else { throw PayloadError(part.refusalOfChangedOriginal) }
+    }
+
+    private func checkNumbers(of value: JSON, areKeptIn payload: [UInt8], as part: RecordPart, messageIndexes: [Int])
+        throws(PayloadError)
+    {
+        guard let decoded = decode(payload, expectedSize: value.serialized.count, messageIndexes: messageIndexes) else {
+            throw PayloadError("the \(part) cannot be read back with \(title), so it might change")
+        }
+        if let number = value.firstNumber(roundedIn: decoded) {
+            throw PayloadError("\(title) would round the number \(number) in the \(part)")
+        }
+    }
+
     private func identifier(like former: SchemaIdentifier?) -> SchemaIdentifier {
         guard case .guid = former, let guid else { return identifier }
         return .guid(guid)
     }
 
-    /// Returns nil if the payload does not fit, or would become much larger than the expected value.
-    private func decode(_ payload: [UInt8], expecting value: JSON, messageIndexes: [Int]) -> JSON? {
+    /// Returns nil if the payload does not fit, or would become much larger than `expectedSize` bytes of JSON.
+    private func decode(_ payload: [UInt8], expectedSize: Int, messageIndexes: [Int]) -> JSON? {
         try? payload.withUnsafeBytes { bytes -> JSON in
             guard let avro = schema as? AvroSchema else {
                 return try schema.decode(bytes, messageIndexes: messageIndexes)
             }
-            return try avro.decode(bytes, within: Self.decodingSteps + value.serialized.count, namingBranches: true)
+            return try avro.decode(bytes, within: Self.decodingSteps + expectedSize, namingBranches: true)
         }
     }
 
@@ -162,6 +175,8 @@ package struct SchemaEncoder: Sendable {
 extension JSON {
     /// The first number whose place in `copy` has another number. Protobuf's 64-bit integers are strings.
     fileprivate func firstNumber(roundedIn copy: JSON) -> String? {
+        if let inner = unwrapped(comparedWith: copy) { return inner.firstNumber(roundedIn: copy) }
+        if let inner = copy.unwrapped(comparedWith: self) { return firstNumber(roundedIn: inner) }
         if let members, let copied = copy.members {
             let copies = Dictionary(copied.map { ($0.name, $0.value) }) { first, _ in first }
             return members.compactMap { $0.value.firstNumber(roundedIn: copies[$0.name] ?? .null) }.first
@@ -173,5 +188,11 @@ extension JSON {
         guard case .number(let copied) = copy, text != copied, let number = Double(text) else { return nil }
         guard let integer = Int128(text) else { return number == Double(copied) ? nil : text }
         return integer == Double(copied).flatMap { Int128(exactly: $0) } ? nil : text
+    }
+
+    /// The value within the name of a union's branch, as in `{"double": 0.1}`, if `other` does not have that name.
+    private func unwrapped(comparedWith other: JSON) -> JSON? {
+        guard let members, members.count == 1, other[members[0].name] == nil else { return nil }
+        return members[0].value
     }
 }
