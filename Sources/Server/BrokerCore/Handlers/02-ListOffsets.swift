@@ -141,10 +141,9 @@ enum ListOffsetsHandler {
             completion(row(index, at: firstOffsetToUpload(of: local), in: local))
         case Special.maxTimestamp:
             local.tiering.findRecordWithMaxTimestamp { completion(row(index, found: $0, before: end)) }
-        case let timestamp where wanted.usesWriteTimes:
-            local.tiering.findRecord(notOlderThan: timestamp) { completion(row(index, found: $0, before: end)) }
         default:
-            local.tiering.findRecord(atOrAfter: wanted.timestamp) { completion(row(index, found: $0, before: end)) }
+            let bound = TimestampBound(timestamp: wanted.timestamp, usesWriteTimes: wanted.usesWriteTimes)
+            local.tiering.findRecord(within: bound) { completion(row(index, found: $0, before: end)) }
         }
     }
 

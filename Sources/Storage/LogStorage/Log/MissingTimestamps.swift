@@ -9,9 +9,21 @@ import MartletRecords
 // 1. A segment gets one record with a timestamp, and from then on only records without.
 // 2. `retention.ms` later, the segment expires with the records of the last second.
 
+/// Selects the records of a time or later.
+public struct TimestampBound: Sendable, Equatable {
+    /// In milliseconds since 1970.
+    public let timestamp: Int64
+    /// Whether a record without a timestamp has the age that retention gives it. Otherwise it is ignored, as in Kafka.
+    public let usesWriteTimes: Bool
+
+    public init(timestamp: Int64, usesWriteTimes: Bool) {
+        self.timestamp = timestamp
+        self.usesWriteTimes = usesWriteTimes
+    }
+}
+
 extension RecordBatchHeader {
-    /// Whether the batch's first record has no timestamp, or none of its records has one. The header does not show
-    /// whether a later record lacks it, so that record counts as being as old as its batch.
+    /// Whether a record of the batch has no timestamp. `BatchRebuilder` makes a produced batch show that in its header.
     public var lacksTimestamp: Bool {
         min(baseTimestamp, maxTimestamp) < 0 && recordCount > 0 && attributes.timestampType == .createTime
     }

@@ -43,10 +43,8 @@ public enum RemoteBlockLookup {
 
 /// What a search by time looks for.
 public enum TimestampSearch: Sendable, Equatable {
-    /// The first record whose timestamp is this one or later, in milliseconds since 1970.
-    case firstRecord(atOrAfter: Int64)
-    /// The same, or an earlier batch without a timestamp that may have been uploaded at this time or later.
-    case firstRecordNotOlder(than: Int64)
+    /// The first record within the bound.
+    case firstRecord(TimestampBound)
     /// The first record with the largest timestamp (KIP-734).
     case maxTimestamp
     /// The largest timestamp near the first record, which an index has. The offset and the epoch of the result mean nothing.
@@ -67,20 +65,12 @@ extension Log {
 }
 
 extension RecordBatches {
-    /// The first record from `start` on whose timestamp is `timestamp` or later; nil if there is none.
-    public consuming func firstRecord(atOrAfter timestamp: Int64, from start: Int64) -> TimestampedOffset? {
-        while let batch = try? next() {
-            guard batch.hasRecords(from: start), batch.header.maxTimestamp >= timestamp else { continue }
-            if let found = batch.first(atOrAfter: timestamp, from: start) { return found }
-        }
-        return nil
-    }
-
-    /// Like `firstRecord(atOrAfter:from:)`, but it also stops at a batch without a timestamp.
-    public consuming func firstRecord(notOlderThan timestamp: Int64, from start: Int64) -> TimestampedOffset? {
+    /// The first record from `start` on that is within the bound; nil if there is none. With `usesWriteTimes`, the batches
+    /// count as recently written.
+    public consuming func firstRecord(within bound: TimestampBound, from start: Int64) -> TimestampedOffset? {
         while let batch = try? next() {
             guard batch.hasRecords(from: start) else { continue }
-            let earliest = batch.header.lacksTimestamp ? Int64.min : timestamp
+            let earliest = bound.usesWriteTimes && batch.header.lacksTimestamp ? Int64.min : bound.timestamp
             guard batch.header.maxTimestamp >= earliest else { continue }
             if let found = batch.first(atOrAfter: earliest, from: start) { return found }
         }

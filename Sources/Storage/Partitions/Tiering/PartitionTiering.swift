@@ -137,21 +137,14 @@ public struct PartitionTiering {
 extension PartitionTiering {
     public typealias SearchCompletion = (Result<TimestampedOffset?, SearchFailure>) -> Void
 
-    /// Finds the first record of the whole log whose timestamp is `timestamp` or later; nil if there is none.
-    public func findRecord(atOrAfter timestamp: Int64, completion: @escaping SearchCompletion) {
+    /// Finds the first record of the whole log that is within the bound; nil if there is none.
+    public func findRecord(within bound: TimestampBound, completion: @escaping SearchCompletion) {
+        let timestamp = bound.timestamp
+        let query =
+            bound.usesWriteTimes ? log.firstOffset(notOlderThan: timestamp) : log.offset(forTimestamp: timestamp)
         // The disk comes first. Whatever leaves it meanwhile is in the pointer that the search of the bucket then takes.
-        searchDisk(log.offset(forTimestamp: timestamp), failed: completion) { local in
-            searchBucket(for: .firstRecord(atOrAfter: timestamp), reaching: timestamp) { remote in
-                completion(remote.map { $0 ?? local })
-            }
-        }
-    }
-
-    /// Finds the first record of the whole log that is not known to be older than `timestamp`; nil if all are. A record
-    /// without a timestamp has the age that retention gives it.
-    public func findRecord(notOlderThan timestamp: Int64, completion: @escaping SearchCompletion) {
-        searchDisk(log.firstOffset(notOlderThan: timestamp), failed: completion) { local in
-            searchBucket(for: .firstRecordNotOlder(than: timestamp), reaching: timestamp) { remote in
+        searchDisk(query, failed: completion) { local in
+            searchBucket(for: .firstRecord(bound), reaching: timestamp) { remote in
                 completion(remote.map { $0 ?? local })
             }
         }

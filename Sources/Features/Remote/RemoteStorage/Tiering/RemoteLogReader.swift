@@ -195,10 +195,7 @@ extension RemoteLogReader {
                 return completion(.failure(.other("too many searches by time are waiting for the bucket")))
             }
             switch search {
-            case .firstRecord(let timestamp):
-                findRecord(atOrAfter: timestamp, in: pointer, from: start, completion: completion)
-            case .firstRecordNotOlder(let timestamp):
-                findRecord(notOlderThan: timestamp, in: pointer, from: start, completion: completion)
+            case .firstRecord(let bound): findRecord(within: bound, in: pointer, from: start, completion: completion)
             case .maxTimestamp: findMaxTimestamp(in: pointer, from: start, completion: completion)
             case .approximateTimestamp: findApproximateTimestamp(in: pointer, at: start, completion: completion)
             }
@@ -216,58 +213,28 @@ extension RemoteLogReader {
 
     /// The largest timestamp of an entry or a block may be that of a deleted record. The search then goes on behind it.
     private func findRecord(
-        atOrAfter timestamp: Int64, in pointer: RemotePointer, from start: Int64, completion: @escaping SearchCompletion
+        within bound: TimestampBound, in pointer: RemotePointer, from start: Int64,
+        completion: @escaping SearchCompletion
     ) {
         let goOn = { [self] (offset: Int64) in
-            findRecord(atOrAfter: timestamp, in: pointer, from: offset, completion: completion)
+            findRecord(within: bound, in: pointer, from: offset, completion: completion)
         }
         let searchBlock = { [self] (block: BlockLocation) in
             let read = orFail(completion) { (bytes: [UInt8]) in
-                let found = bytes.withUnsafeBytes { RecordBatches($0).firstRecord(atOrAfter: timestamp, from: start) }
+                let found = bytes.withUnsafeBytes { RecordBatches($0).firstRecord(within: bound, from: start) }
                 if let found { completion(.success(found)) } else { goOn(block.offsets.upperBound) }
             }
             readBatches(of: block, completion: read)
         }
         let read = orFail(completion) { [self] (entries: ArraySlice<ManifestEntry>) in
-            guard let entry = entries.first(where: { $0.index.maxTimestamp >= timestamp }) else {
-                return completion(.success(nil))
-            }
-            let listed = orFail(completion) { (blocks: ArraySlice<BlockLocation>) in
-                guard let block = blocks.first(where: { $0.maxTimestamp >= timestamp }) else {
+            guard let entry = entries.first(where: bound.mayMatch(entry:)) else { return completion(.success(nil)) }
+            let expanded = orFail(completion) { (extents: [ManifestEntry]) in
+                let blocks = extents.filter(bound.mayMatch(entry:)).flatMap(\.blockLocations)
+                guard let block = blocks.first(where: { $0.offsets.upperBound > start && bound.mayMatch(block: $0) })
+                else {
                     return goOn(entry.offsets.upperBound)
                 }
                 searchBlock(block)
-            }
-            readBlocks(of: entry, from: start, completion: listed)
-        }
-        readEntries(of: pointer, from: start, completion: read)
-    }
-
-    /// Only the index of an extent covers records without a timestamp. So this search opens each page on its way, and reads
-    /// the blocks of the first extent that is recent enough one after the other.
-    private func findRecord(
-        notOlderThan timestamp: Int64, in pointer: RemotePointer, from start: Int64,
-        completion: @escaping SearchCompletion
-    ) {
-        let searchBlock = { [self] (block: BlockLocation) in
-            let read = orFail(completion) { [self] (bytes: [UInt8]) in
-                let found = bytes.withUnsafeBytes {
-                    RecordBatches($0).firstRecord(notOlderThan: timestamp, from: start)
-                }
-                if let found { return completion(.success(found)) }
-                findRecord(notOlderThan: timestamp, in: pointer, from: block.offsets.upperBound, completion: completion)
-            }
-            readBatches(of: block, completion: read)
-        }
-        let isRecent = { (extent: ManifestEntry) in extent.index.retentionTimestamp >= timestamp }
-        let read = orFail(completion) { [self] (entries: ArraySlice<ManifestEntry>) in
-            guard let entry = entries.first(where: { $0.kind == .page || isRecent($0) }) else {
-                return completion(.success(nil))
-            }
-            let expanded = orFail(completion) { [self] (extents: [ManifestEntry]) in
-                let blocks = extents.filter(isRecent).flatMap(\.blockLocations)
-                if let block = blocks.first(where: { $0.offsets.upperBound > start }) { return searchBlock(block) }
-                findRecord(notOlderThan: timestamp, in: pointer, from: entry.offsets.upperBound, completion: completion)
             }
             expand([entry], completion: expanded)
         }
@@ -279,7 +246,8 @@ extension RemoteLogReader {
     {
         let find = { [self] (largest: Int64) in
             guard largest >= 0 else { return completion(.success(nil)) }
-            findRecord(atOrAfter: largest, in: pointer, from: start, completion: completion)
+            let bound = TimestampBound(timestamp: largest, usesWriteTimes: false)
+            findRecord(within: bound, in: pointer, from: start, completion: completion)
         }
         let read = orFail(completion) { [self] (entries: ArraySlice<ManifestEntry>) in
             guard let firstEntry = entries.first else { return completion(.success(nil)) }
@@ -329,4 +297,15 @@ extension ArraySlice<ManifestEntry> {
 
 extension RemoteError {
     fileprivate static let notIndexed = RemoteError.other("its manifest has no index of these records")
+}
+
+/// Only the index of an extent covers records without a timestamp. A search for them therefore opens each page on its way,
+/// and reads all blocks of a recent extent.
+extension TimestampBound {
+    fileprivate func mayMatch(entry: ManifestEntry) -> Bool {
+        guard usesWriteTimes else { return entry.index.maxTimestamp >= timestamp }
+        return entry.kind == .page || entry.index.retentionTimestamp >= timestamp
+    }
+
+    fileprivate func mayMatch(block: BlockLocation) -> Bool { usesWriteTimes || block.maxTimestamp >= timestamp }
 }

@@ -94,7 +94,8 @@ extension SharePartition {
             perform(storage.startOffsetFound(end))
         case .byDuration(let age):
             let timestamp = max(wall - age, 0)
-            hosted.tiering.findRecord(notOlderThan: timestamp) { [self] outcome in
+            hosted.tiering.findRecord(within: TimestampBound(timestamp: timestamp, usesWriteTimes: true)) {
+                [self] outcome in
                 if case .success(let found) = outcome {
                     let offset = min(found?.offset ?? end, end)
                     perform(storage.startOffsetFound(offset))
