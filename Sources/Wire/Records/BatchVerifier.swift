@@ -176,9 +176,11 @@ public struct BatchVerifier {
                 for: header, timestampType: .createTime, maxTimestamp: time,
                 indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
         }
-        return facts(
+        var accepted = facts(
             for: header, timestampType: .createTime, maxTimestamp: summary.maxTimestamp,
             indexOfMaxTimestamp: summary.indexOfMaxTimestamp, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
+        accepted.hidesMissingTimestamp = summary.lacksTimestamp && header.baseTimestamp >= 0
+        return accepted
     }
 
     /// The facts of a batch whose records are not read, as the rules say: only its header is checked.

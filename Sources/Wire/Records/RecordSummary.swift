@@ -8,6 +8,8 @@ public struct RecordSummary: Equatable, Sendable {
     public let indexOfMaxTimestamp: Int32
     /// The earliest of the timestamps other than -1; `Int64.max` where there are none.
     public let minTimestamp: Int64
+    /// Some record has a negative timestamp, which counts as none.
+    public let lacksTimestamp: Bool
     public let recordsWithoutKey: Int32
     /// The offset deltas are 0, 1, 2, …
     public let hasConsecutiveOffsets: Bool
@@ -25,6 +27,7 @@ public struct RecordSummary: Equatable, Sendable {
         var latest: Int64 = -1
         var indexOfLatest: Int32 = 0
         var earliest = Int64.max
+        var isAnyMissing = false
         var keyless: Int32 = 0
         var isConsecutive = true
         var index: Int32 = 0
@@ -37,7 +40,9 @@ public struct RecordSummary: Equatable, Sendable {
                 latest = timestamp
                 indexOfLatest = index
             }
-            if timestamp < earliest, timestamp != -1 { earliest = timestamp }
+            if timestamp < earliest {
+                if timestamp == -1 { isAnyMissing = true } else { earliest = timestamp }
+            }
             if try body.varint() != index { isConsecutive = false }
             if try body.nullableBytes() == nil { keyless &+= 1 }
             _ = try body.nullableBytes()
@@ -48,6 +53,7 @@ public struct RecordSummary: Equatable, Sendable {
         maxTimestamp = latest
         indexOfMaxTimestamp = indexOfLatest
         minTimestamp = earliest
+        lacksTimestamp = isAnyMissing || earliest < 0
         recordsWithoutKey = keyless
         hasConsecutiveOffsets = isConsecutive
     }

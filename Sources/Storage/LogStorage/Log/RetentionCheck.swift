@@ -59,7 +59,6 @@ struct RetentionCheck {
     private func isExpired(_ segment: Segment) -> Bool {
         let limit = configuration.retentionMs
         guard isOlder(segment.retentionTimestamp, than: limit), segment.isNewestTimeConfirmed else { return false }
-        guard segment.areMissingTimestampsKnown || isOlder(segment.lastModified, than: limit) else { return false }
         guard hasOlderRecords, let tier else { return true }
         return isOlder(tier.maxTimestamp, than: limit)
     }

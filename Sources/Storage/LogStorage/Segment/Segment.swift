@@ -88,9 +88,9 @@ struct Segment: Sendable {
     }
 
     /// The time by which retention judges the segment: that of its newest batch. A batch without a timestamp counts as
-    /// written at `lastModified`.
+    /// written at `lastModified`. Until the segment has been searched, it may have such a batch.
     var retentionTimestamp: Int64 {
-        let hasAllTimestamps = maxTimestamp >= 0 && firstOffsetWithoutTimestamp == nil
+        let hasAllTimestamps = maxTimestamp >= 0 && areMissingTimestampsKnown && firstOffsetWithoutTimestamp == nil
         return hasAllTimestamps ? maxTimestamp : max(maxTimestamp, lastModified)
     }
 

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletFiles
 import MartletLogStorage
+import MartletRecords
 import MartletSimulatedDisk
 import MartletSimulator
 import Testing
@@ -54,6 +55,44 @@ struct MissingTimestampTests {
         let found = try #require(harness.settle(harness.log.firstOffset(notOlderThan: harness.now - Self.hour)))
         #expect(timestamps.firstIndex(of: -1) == Int(found.offset))
         #expect(harness.settle(harness.log.firstOffset(notOlderThan: harness.now + Self.hour)) == nil)
+    }
+
+    @Test(arguments: Compression.allCases, [false, true])
+    func aLaterRecordOfABatchCountsToo(compression: Compression, reopens: Bool) throws {
+        var options = BatchBuilder.Options()
+        options.compression = compression
+        var builder = BatchBuilder(options)
+        for timestamp: Int64 in [5, -1, 6] { _ = builder.append(timestamp: timestamp, key: nil, value: [1]) }
+        let preparer = BatchPreparer(rules: VerificationRules(), compression: nil, level: nil)
+        let prepared = builder.finish().withUnsafeBytes {
+            preparer.prepare($0, version: 9, now: harness.now, CodecScratch())
+        }
+        guard case .accepted(_, let rebuilt?) = prepared.outcome else { throw ModelFailure("the batch is not rebuilt") }
+        try harness.append(rebuilt.all.bytes)
+        if reopens { try harness.reopen() }
+        #expect(try harness.records().map(\.timestamp) == [5, -1, 6])
+        #expect(harness.settle(harness.log.timestamp(ofFirstFrom: 0)) == 5)
+        #expect(!expires(at: harness.now + Self.hour / 2))
+    }
+
+    @Test func theCompactionLagCountsFromTheLastWriteAfterARestart() throws {
+        harness.configuration.minCompactionLagMs = Self.hour
+        harness.configuration.segmentBytes = 16_000
+        harness.log.configure(harness.configuration)
+        try append([5, -1, 6, 7], thenReopening: true)
+        let need = { harness.settle(harness.log.compactionNeed(lastStableOffset: 4, now: $0)) }
+        #expect(need(harness.now + Self.hour / 2).dirtyBytes == 0)
+        #expect(need(harness.now + 2 * Self.hour).dirtyBytes > 0)
+    }
+
+    @Test func theCompactionOfATombstoneDoesNotHideThem() throws {
+        harness.configuration.cleanupPolicy = [.compact, .delete]
+        harness.configuration.segmentBytes = 5_100
+        harness.log.configure(harness.configuration)
+        try harness.append([Keyed("new", "value"), Keyed("old", nil)], KeyedOptions(timestamp: -1))
+        try append([5], thenReopening: true)
+        _ = try #require(try harness.compact())
+        #expect(!expires(at: harness.now + Self.hour / 2))
     }
 
     @Test func theirProducerExpiresOnlyAfterASilence() throws {
