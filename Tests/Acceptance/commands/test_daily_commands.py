@@ -165,6 +165,14 @@ def test_new_records_without_timestamps_are_neither_trimmed_nor_skipped(own):
     assert "deleted 1 record " in own.run(f"topic trim {topic} --before 2200-01-01T00:00:00Z").stdout
 
 
+def test_a_trim_by_time_keeps_a_new_record_behind_an_old_one(cli):
+    topic = cli.topic(*[{"value": str(time), "partition": 0, "timestamp": time} for time in (5, -1)])
+    done = martlet("topic", "trim", topic, "--before", "7d", broker=cli.broker)
+    # Kafka does not tell the age of such a record, so the command refuses there.
+    assert done.returncode == 0 or "has records without a timestamp" in done.stderr
+    assert cli.words(f"consume {topic} --last 1") == ["-1"]
+
+
 def test_trim(cli):
     topic = cli.topic(*numbered(10))
     assert "ends at offset 3" in cli.run(f"topic trim {topic} --before-offset 4", status=1).stderr

@@ -34,6 +34,22 @@ extension TopicAdmin {
         find(selection, completion: found)
     }
 
+    /// Finds a partition in which the last record that a plan deletes has no timestamp; nil if there is none.
+    package func findUnknownAge(in moves: [OffsetMove], completion: @escaping AdminCompletion<TopicPartition?>) {
+        var lastRecords = OffsetRanges()
+        for move in moves where move.from != move.to { lastRecords[move.partition] = move.to - 1..<move.to }
+        var found: TopicPartition?
+        var reader: RangeReader?
+        reader = RangeReader(lastRecords, client: client, isolationLevel: .readUncommitted) { record, partition in
+            if record.timestamp < 0 { found = partition }
+            return found == nil
+        } completion: { result in
+            // Until now this closure has kept the reader alive.
+            _ = reader.take()
+            completion(result.map { found })
+        }
+    }
+
     /// Deletes the records before the offsets of a plan (KIP-107). After a failure some partitions may be trimmed.
     package func trim(by moves: [OffsetMove], completion: @escaping AdminCompletion<Void>) {
         client.retrying(

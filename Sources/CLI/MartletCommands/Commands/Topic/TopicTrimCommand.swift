@@ -7,6 +7,7 @@ import MartletKafkaProtocol
 import MartletPlainText
 import MartletRecordStreams
 import MartletRuntime
+import MartletServerAdmin
 
 struct TopicTrimCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -62,12 +63,30 @@ struct TopicTrimCommand: ParsableCommand {
                     session.refuse(
                         error.message, "Nothing is deleted. --partition chooses partitions, --all empties them.")
                 case .failure(let error): session.fail(error)
-                case .success(let moves) where dryRun: show(moves, session)
-                case .success(let moves):
-                    session.admin.topics.trim(by: moves, completion: session.orFail { show(moves, session) })
+                case .success(let moves): checkAges(in: moves, session) { trim(by: moves, session) }
                 }
             }
         }
+    }
+
+    /// Kafka's search by time passes over records without a timestamp, even if they were just written.
+    private func checkAges(in moves: [OffsetMove], _ session: ClusterSession, then proceed: @escaping () -> Void) {
+        guard before != nil else { return proceed() }
+        let checked = session.orFail { (partition: TopicPartition?) in
+            guard let partition else { return proceed() }
+            session.refuse(
+                "\(partition) has records without a timestamp, and this cluster does not tell their age",
+                "Nothing is deleted. --before-offset trims by offset.")
+        }
+        let identified = session.orFail { (isMartlet: Bool) in
+            if isMartlet { proceed() } else { session.admin.topics.findUnknownAge(in: moves, completion: checked) }
+        }
+        session.admin.mirrors.areSupported(completion: identified)
+    }
+
+    private func trim(by moves: [OffsetMove], _ session: ClusterSession) {
+        guard !dryRun else { return show(moves, session) }
+        session.admin.topics.trim(by: moves, completion: session.orFail { show(moves, session) })
     }
 
     private func newStart(nowMs: Int64) -> StartPosition {
