@@ -298,6 +298,19 @@ def test_a_fixed_delay_holds_a_job_without_a_timestamp(broker, queue):
     assert numbers(take(broker, 1)) == [1] and offered(broker) == []
 
 
+def test_a_job_without_a_timestamp_can_wait_for_years(broker, queue):
+    years = 9 * 365 * 24 * HOUR
+    queue.set("retention.ms=-1", topic="jobs")
+    queue.set(f"martlet.share.delay.max.ms={years}")
+    add_without_timestamp(queue, 0, now_ms() + years)
+    add(queue, (1, None))
+    acknowledge(broker, accept=take(broker, 1))
+    restart(broker)
+    add(queue, (2, None))
+    assert numbers(take(broker, 1)) == [2] and offered(broker) == []
+    assert queues.state_if_any(queue)["dead"] == 0
+
+
 def test_a_redrive_in_place_is_not_early(broker, queue):
     queue.set(DELAYS)
     add(queue, (0, None, now_ms() + 25 * HOUR), (1, None, "soon"))

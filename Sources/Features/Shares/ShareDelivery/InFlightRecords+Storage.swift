@@ -83,8 +83,8 @@ extension InFlightRecords {
 /// A stored range is five varints: its distance from the one before, its length, its deliveries, its first portion, and
 /// its state. The state is the rest of its pause in milliseconds, a `DeadReason`, or `blockingCode`.
 extension InFlightRange {
-    /// The longest pause that can be stored, in milliseconds. It is almost 25 days.
-    static let longestPause = Int64(Int32.max)
+    /// A longer stored pause is malformed. These milliseconds are 34 years, and no setting allows a delay of more than ten.
+    private static let longestPause: Int64 = 1 << 40
     private static let blockingCode: Int64 = -64
 
     fileprivate init(from cursor: inout ByteCursor, within limits: Range<Int64>, now: Int64, elapsed: Int64)

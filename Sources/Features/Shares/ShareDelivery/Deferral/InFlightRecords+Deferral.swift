@@ -150,6 +150,7 @@ extension InFlightRecords {
                 stateWithoutTimestamp(at: entry.offset, requestedTime: requested, admission: admission)
             }
         admit(entry.offset, as: state)
+        // A record that still waits takes no room, or it would keep out those that are due.
         if case .available(let start) = state, start > admission.now { return }
         admission.add(entry.offset..<entry.offset + 1)
     }
@@ -164,7 +165,6 @@ extension InFlightRecords {
         case .never(let reason): return .archiving(reason)
         case .at(let due):
             let pause = max(due - admission.wall, 0)
-            guard pause <= InFlightRange.longestPause else { return .archiving(.beyondLongestDelay) }
             return .available(from: admission.now + pause)
         }
     }
