@@ -17,6 +17,7 @@ NUMBERS = itertools.count()
 SETTINGS = queues.SETTINGS | {"martlet.shards": 3, "errors.deadletterqueue.auto.create.topics.enable": "true"}
 # It is longer than the retention, so every record dies without a delivery.
 IMPOSSIBLE_DELAY = "martlet.share.delay.ms=60d"
+NO_WORKER = "no worker that may read topic"
 UNDELIVERABLE = {"value": "undeliverable", "headers": [{"key": queues.DELIVER_AT, "value": "never"}]}
 
 
@@ -83,6 +84,15 @@ class Team:
         assert len(jobs) == len(values)
         api.post(f"/topics/{topic}/acknowledgements", reject=column(jobs, "receipt"))
 
+    def fetch_nothing(self, api):
+        """Makes a user the queue's running worker."""
+        assert api.post(f"/topics/{self.name}/jobs", group=self.name, waitMs=100)["records"] == []
+
+    def set_quota(self, rate):
+        entity = [{"entityType": "user", "entityName": self.name}]
+        entry = {"entity": entity, "ops": [{"key": "producer_byte_rate", "value": rate}]}
+        sasl.Peer(self.broker).scram("admin").call("AlterClientQuotas", 0, entries=[entry])
+
     def await_problem(self, text):
         wait_until(lambda: text in json.dumps(self.admin.get(f"/groups/{self.name}")))
 
@@ -137,6 +147,7 @@ def test_a_user_does_not_borrow_the_permissions_of_another_author(team):
     team.await_problem("is the author of martlet.share.delay.ms")
     assert team.letters() == []
     team.grant("read", team.name)
+    team.fetch_nothing(team.api)
     team.await_letters("secret")
 
 
@@ -145,9 +156,9 @@ def test_an_administrators_delay_copies_nothing_for_a_former_reader(team):
     team.set(IMPOSSIBLE_DELAY)
     team.revoke("read", team.name)
     team.admin.produce(team.name, "secret")
-    team.await_problem(f"a user who may not read it may read topic {team.dlq}")
+    team.await_problem(NO_WORKER)
     assert team.letters() == []
-    team.revoke("read", team.dlq)
+    team.fetch_nothing(team.admin)
     team.await_letters("secret")
 
 
@@ -159,9 +170,9 @@ def test_a_denial_counts_for_a_user_who_reads_the_letters_by_a_wider_rule(team):
         team.admin.post("/acls", **team.rule("read", topic) | {"principal": "User:*", "host": "127.0.0.1"})
     team.admin.post("/acls", **team.rule("read", team.name) | {"permission": "deny"})
     team.admin.produce(team.name, "secret")
-    team.await_problem(f"a user who may not read it may read topic {team.dlq}")
+    team.await_problem(NO_WORKER)
     assert team.letters() == []
-    team.admin.post("/acls", **team.rule("read", team.dlq) | {"permission": "deny"})
+    team.fetch_nothing(team.admin)
     team.await_letters("secret")
 
 
@@ -200,19 +211,39 @@ def test_a_missing_topic_is_created_only_if_the_authors_may(team):
 @nightly
 @pytest.mark.parametrize("role", ["author", "worker"])
 def test_letters_count_against_the_quota_of_their_user(team, role):
-    def set_quota(rate):
-        entity = [{"entityType": "user", "entityName": team.name}]
-        entry = {"entity": entity, "ops": [{"key": "producer_byte_rate", "value": rate}]}
-        sasl.Peer(team.broker).scram("admin").call("AlterClientQuotas", 0, entries=[entry])
-
     jobs = [letter * 5_000 for letter in "abc"]
     team.name_dead_letter_topic(team.name if role == "author" else "admin")
-    set_quota(10.0)
+    team.set_quota(10.0)
     team.reject(*jobs, api=team.api if role == "worker" else team.admin)
     team.await_problem(f"User:{team.name} has used up the quota producer_byte_rate")
     assert team.letters() == jobs[:1]
-    set_quota(1e9)
+    team.set_quota(1e9)
     team.await_letters(*jobs)
+
+
+@nightly
+def test_a_reset_causes_no_letters_outside_of_the_quota(team):
+    jobs = [letter * 5_000 for letter in "abc"]
+    team.set("martlet.share.delay.max.ms=1000")
+    team.set_quota(10.0)
+    team.admin.produce(team.name, *[UNDELIVERABLE | {"value": job} for job in jobs])
+    team.call("group", "reset-offsets", team.name, "--all-topics", "--to-earliest", "--execute", user=team.name)
+    team.await_problem(NO_WORKER)
+    assert team.letters() == []
+    team.fetch_nothing(team.api)
+    team.await_problem(f"User:{team.name} has used up the quota producer_byte_rate")
+    assert team.letters() == jobs[:1]
+
+
+def test_a_job_that_is_deleted_before_its_letter_is_counted(team):
+    team.name_dead_letter_topic(team.name)
+    team.revoke("write", team.dlq)
+    team.reject("job")
+    team.await_problem("may not write")
+    team.call("topic", "trim", team.name, "--all", "--yes")
+    team.grant("write", team.dlq)
+    team.await_letters(None)
+    wait_until(lambda: "has deleted 1 record" in team.call("group", "describe", team.name))
 
 
 @nightly
@@ -234,7 +265,7 @@ def test_a_queue_without_authors_depends_on_its_workers(shared):
     team.await_letters("rejected")
     team.revoke("read", team.name)
     team.admin.produce(team.name, UNDELIVERABLE)
-    team.await_problem("no author is known")
+    team.await_problem(NO_WORKER)
     assert team.letters() == ["rejected"]
     team.grant("read", team.name)
     team.reject("later", api=team.api)

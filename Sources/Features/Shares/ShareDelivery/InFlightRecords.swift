@@ -304,6 +304,12 @@ public struct InFlightRecords: Equatable, Sendable {
         deletedCount &+= passedAfter - passedBefore
     }
 
+    /// Counts records that the log has deleted while they waited for their dead letters.
+    public mutating func countDeleted(_ count: Int64) {
+        deletedCount &+= count
+        revision += 1
+    }
+
     private func checkRedelivery(of offsets: Range<Int64>) throws(ShareError) {
         let unfinished = ranges[indices(of: offsets)]
         guard !unfinished.contains(where: \.isArchiving) else {

@@ -63,7 +63,6 @@ package final class ShareGroupService: ShardService {
     }
 
     package func metadataChanged(_ delta: ClusterDelta) {
-        if delta.aclsChanged { environment.deadLetterAccess.aclsChanged() }
         if delta.changedConfigurations.contains(where: { $0.kind != .topic }) { host.settingsChanged() }
         if !delta.changedBrokers.isEmpty { environment.router.brokersChanged() }
     }

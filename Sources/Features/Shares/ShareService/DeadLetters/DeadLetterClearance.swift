@@ -54,6 +54,6 @@ struct DeadLetterClearance {
             return "no worker has received the records, and \(route.source) is a dead-letter topic itself"
         }
         let worker = partition.hasMembers ? partition.lastWorker : nil
-        return environment.deadLetterAccess.problemOfUndeliveredRecords(authors: authors, worker: worker, on: route)
+        return environment.deadLetterAccess.problemOfUndeliveredRecords(in: route.source, worker: worker)
     }
 }
