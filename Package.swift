@@ -190,14 +190,17 @@ let supportTargets: [Target] = [
     library("Support/HTTPClient", ["CCurl", "Networking", "TextFormats"]),
     tests("Support/HTTPClient", ["HTTPServer", "Runtime"]),
     library("Support/ObjectStorage", ["TextFormats"]),
-    tests("Support/ObjectStorage", ["Bytes", "Simulator"]),
+    tests("Support/ObjectStorage", ["BucketModels", "Bytes", "ModelSupport"]),
     library(
         "Support/ObjectStoreGateway",
         ["CExpat", "Cryptography", "Files", "HTTPClient", "ObjectStorage", "PlainText", "Runtime", "TextFormats"],
         links: [":libexpat.a"]),
     tests(
         "Support/ObjectStoreGateway",
-        ["Bytes", "Cryptography", "Files", "HTTPClient", "ObjectStorage", "Runtime", "SimulatedDisk", "Simulator"]),
+        [
+            "BucketModels", "Bytes", "Cryptography", "Files", "HTTPClient", "ModelSupport", "ObjectStorage", "Runtime",
+            "SimulatedDisk",
+        ]),
 ]
 
 /// Kafka's protocol and record format.
@@ -227,7 +230,7 @@ let storageTargets: [Target] = [
         "Storage/LogStorage", ["BugInjection", "Bytes", "Files", "MartletCollections", "Records", "WriteAheadLog"]),
     tests(
         "Storage/LogStorage",
-        ["BugInjection", "Bytes", "Files", "Records", "SimulatedDisk", "Simulator", "WriteAheadLog"]),
+        ["BugInjection", "Bytes", "Files", "LogModels", "ModelSupport", "Records", "SimulatedDisk", "WriteAheadLog"]),
     library(
         "Storage/DiskScheduler",
         [
@@ -235,9 +238,9 @@ let storageTargets: [Target] = [
             "Runtime", "WriteAheadLog",
         ]),
     tests(
-        "Storage/DiskScheduler", ["Bytes", "Files", "LogStorage", "Records", "Runtime", "SimulatedDisk", "Simulator"]),
+        "Storage/DiskScheduler", ["Bytes", "Files", "LogModels", "LogStorage", "Records", "Runtime", "SimulatedDisk"]),
     library("Storage/Replication", ["BugInjection", "Bytes", "LogStorage", "MartletCollections"]),
-    tests("Storage/Replication", ["Bytes", "Records", "Simulator"]),
+    tests("Storage/Replication", ["Bytes", "ModelSupport", "PartitionModels", "Records"]),
     library(
         "Storage/Partitions",
         [
@@ -268,14 +271,15 @@ let clusterTargets: [Target] = [
         "Cluster/Controller",
         [
             "Authorization", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
-            "Metadata", "Mirroring", "Simulator",
+            "Metadata", "Mirroring",
         ]),
     library("Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Files", "Metadata"]),
-    tests("Cluster/EmbeddedStore", ["Bytes", "Files", "Metadata", "SimulatedDisk", "Simulator"]),
+    tests(
+        "Cluster/EmbeddedStore", ["Bytes", "EmbeddedStoreModels", "Files", "Metadata", "ModelSupport", "SimulatedDisk"]),
     library(
         "Cluster/EtcdStore",
         ["BugInjection", "Bytes", "CMartletSystem", "Files", "MartletCollections", "Metadata", "SASL"]),
-    tests("Cluster/EtcdStore", ["Bytes", "Files", "Metadata", "SASL", "Simulator"]),
+    tests("Cluster/EtcdStore", ["Bytes", "EtcdModels", "Files", "Metadata", "ModelSupport", "SASL"]),
     library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
     tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
     library(
@@ -319,10 +323,11 @@ let serverTargets: [Target] = [
     tests(
         "Server/Broker",
         [
-            "BrokerCore", "Bytes", "ControlPlane", "Controller", "EtcdStore", "Files", "GroupService", "HTTPServer",
-            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletConfiguration",
-            "MartletLogging", "MartletTesting", "Metadata", "Mirroring", "Partitions", "Quotas", "Records",
-            "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks", "SimulatedDisk", "Simulator",
+            "BrokerCore", "Bytes", "ControlPlane", "Controller", "EtcdModels", "EtcdStore", "Files", "GroupService",
+            "HTTPServer", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogModels", "LogStorage",
+            "MartletConfiguration", "MartletLogging", "MartletTesting", "Metadata", "Mirroring", "ModelSupport",
+            "Partitions", "Quotas", "Records", "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks",
+            "SimulatedDisk", "Simulator",
         ]),
 ]
 
@@ -382,7 +387,9 @@ let featuresTargets: [Target] = [
             "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Quotas", "Records",
             "Replication", "Runtime", "ShareDelivery", "TextFormats",
         ]),
-    tests("Features/Shares/ShareDelivery", ["Bytes", "KafkaMessages", "KafkaProtocol", "Records"]),
+    tests(
+        "Features/Shares/ShareDelivery",
+        ["Bytes", "DeferralModels", "KafkaMessages", "KafkaProtocol", "ModelSupport", "Records"]),
     library(
         "Features/Transactions/TransactionCoordinator",
         [
@@ -645,9 +652,12 @@ let toolTargets: [Target] = [
     executable("Tools/MessageGenerator", exclude: ["README.md"]),
     tests("Tools/MessageGenerator"),
     executable("Tools/ClientExerciser", ["MartletClient", "MartletSchemas", "MartletStreams"]),
-    executable("Tools/PlantedBugs", ["BugInjection", "Files", "MartletLogging", "Simulator"], exclude: ["README.md"]),
     executable(
-        "Tools/Simulate", ["MartletLogging", "Runtime", "Simulator"], exclude: ["CAMPAIGNS.md", "campaign.py"]),
+        "Tools/PlantedBugs", ["BugInjection", "Files", "MartletLogging", "ModelSupport", "Simulator"],
+        exclude: ["README.md"]),
+    executable(
+        "Tools/Simulate", ["EtcdModels", "MartletLogging", "ModelSupport", "Runtime", "Simulator"],
+        exclude: ["CAMPAIGNS.md", "campaign.py"]),
 ]
 
 /// What several test targets share, and the checks of the source code.
@@ -660,16 +670,36 @@ let testTargets: [Target] = [
     testSupport("Support/ReferenceKafka", ["MartletTesting", "TestSupport"]),
     testSupport("Support/ScriptedLinks", ["Bytes", "KafkaConnections", "Runtime"]),
     testSupport("Support/Transcripts", ["Bytes", "Coordination", "KafkaProtocol"], exclude: ["README.md"]),
+    testSupport("Models/ModelSupport", ["BugInjection", "Bytes"]),
+    testSupport(
+        "Models/LogModels",
+        ["Bytes", "Files", "LogStorage", "ModelSupport", "Records", "SimulatedDisk", "WriteAheadLog"]),
+    testSupport(
+        "Models/PartitionModels",
+        [
+            "Bytes", "DiskScheduler", "Files", "LogModels", "LogStorage", "ModelSupport", "Records", "Replication",
+            "SimulatedDisk",
+        ]),
+    testSupport(
+        "Models/EmbeddedStoreModels", ["Bytes", "EmbeddedStore", "Files", "Metadata", "ModelSupport", "SimulatedDisk"]),
+    testSupport(
+        "Models/EtcdModels",
+        [
+            "Bytes", "Controller", "EtcdStore", "KafkaMessages", "MartletConfiguration", "Metadata", "ModelSupport",
+            "Runtime",
+        ]),
+    testSupport("Models/BucketModels", ["Bytes", "ModelSupport", "ObjectStorage", "Runtime"]),
+    testSupport(
+        "Models/DeferralModels", ["BugInjection", "Bytes", "KafkaMessages", "ModelSupport", "Records", "ShareDelivery"]),
     testSupport(
         "Simulator",
         [
-            "AdminCore", "Broker", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "DiskScheduler",
-            "EmbeddedStore", "EtcdStore", "Files", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
-            "KafkaProtocol", "LogStorage",
-            "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "ObjectStorage", "Records",
-            "RemoteService", "RemoteStorage",
-            "Replication", "Runtime", "SchemaRegistry", "ServerAdmin", "ShareDelivery", "SimulatedDisk", "TopicRecords",
-            "TransactionCoordinator", "WriteAheadLog",
+            "AdminCore", "Broker", "BrokerCore", "BucketModels", "BugInjection", "Bytes", "Coordination",
+            "DeferralModels", "EmbeddedStore", "EmbeddedStoreModels", "EtcdModels", "EtcdStore", "Files",
+            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogModels", "LogStorage",
+            "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring", "ModelSupport", "ObjectStorage",
+            "PartitionModels", "Records", "RemoteService", "RemoteStorage", "Replication", "Runtime", "SchemaRegistry",
+            "ServerAdmin", "SimulatedDisk", "TopicRecords", "TransactionCoordinator",
         ], exclude: ["README.md"]),
     .testTarget(name: "TidyTests", swiftSettings: swiftSettings("TidyTests")),
 ]

@@ -1,3 +1,9 @@
+import MartletDeferralModels
+import MartletEmbeddedStoreModels
+import MartletEtcdModels
+import MartletLogModels
+import MartletModelSupport
+import MartletPartitionModels
 import MartletRuntime
 
 /// Runs of one model, by their seeds.
@@ -25,7 +31,7 @@ package enum Model: String, CaseIterable, Sendable {
     case tiering
 
     /// The first failure of the run with this seed, after how many lives it was met, and what had been done.
-    package func failure(of seed: UInt64) throws -> Failure? { try outcome(of: seed).failure }
+    package func failure(of seed: UInt64) throws -> FailedRun? { try outcome(of: seed).failure }
 
     package func outcome(of seed: UInt64) throws -> Outcome {
         switch self {
@@ -55,27 +61,20 @@ package enum Model: String, CaseIterable, Sendable {
 
     private func outcome<Run: ModelRun>(in fresh: Run) throws -> Outcome {
         var run = fresh
-        for life in 1...Run.lives {
-            do {
-                try run.live()
-            } catch let failure as ModelFailure {
-                let failure = Failure(lives: life, description: failure.description, trace: run.trace)
-                return Outcome(failure: failure, duration: run.duration)
-            }
-        }
-        return Outcome(failure: nil, duration: run.duration)
+        let failure = try run.runAllLives()
+        return Outcome(failure: failure, duration: (run as? any TimedModelRun)?.duration ?? .zero)
     }
 
     package struct Outcome {
         /// nil if every life was as it has to be.
-        package let failure: Failure?
-        /// The time that has passed in the simulation.
+        package let failure: FailedRun?
+        /// The time that has passed in the simulation; zero for runs that have no clock.
         package let duration: Interval
     }
+}
 
-    package struct Failure {
-        package let lives: Int
-        package let description: String
-        package let trace: [String]
-    }
+/// A run whose processes are those of a `Simulation`, which has a clock.
+protocol TimedModelRun: ModelRun {
+    /// The time that has passed in the simulation.
+    var duration: Interval { get }
 }

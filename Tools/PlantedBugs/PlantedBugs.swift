@@ -2,6 +2,7 @@ import Glibc
 import MartletBugInjection
 import MartletFiles
 import MartletLogging
+import MartletModelSupport
 import MartletSimulator
 
 /// Plants one bug after the other, lets the simulation look for it, and prints a table of what it found. The same seeds

@@ -1,5 +1,6 @@
 import Foundation
 import MartletBugInjection
+import MartletModelSupport
 import MartletSimulator
 
 /// Runs seed after seed of a model with a bug planted, until the model fails or the time is up.

@@ -1,5 +1,7 @@
 import Glibc
+import MartletEtcdModels
 import MartletLogging
+import MartletModelSupport
 import MartletRuntime
 import MartletSimulator
 

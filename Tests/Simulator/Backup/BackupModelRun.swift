@@ -1,9 +1,12 @@
 import MartletAdminCore
+import MartletBucketModels
 import MartletBugInjection
 import MartletBytes
+import MartletEtcdModels
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletModelSupport
 import MartletObjectStorage
 import MartletRuntime
 
@@ -13,7 +16,7 @@ import MartletRuntime
 /// of a cluster loses all replicas of a partition that are in sync, whose next leader then recovers from the bucket.
 ///
 /// In the model `tiering`, the topic with retention is tiered, and in half of the seeds a share group reads it.
-package final class BackupModelRun: ModelRun {
+package final class BackupModelRun: TimedModelRun {
     package static let lives = 3
 
     private enum Operation: CaseIterable {

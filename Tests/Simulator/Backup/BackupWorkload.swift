@@ -1,9 +1,11 @@
 import MartletAdminCore
+import MartletBucketModels
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletModelSupport
 import MartletRemoteService
 import MartletRemoteStorage
 import MartletRuntime

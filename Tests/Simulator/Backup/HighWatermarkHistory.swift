@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletLogStorage
 import MartletMetadata
+import MartletModelSupport
 import MartletRemoteStorage
 import MartletReplication
 

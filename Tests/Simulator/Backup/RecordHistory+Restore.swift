@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletModelSupport
 
 /// What a restored site serves of one partition.
 struct RestoredPartition: Sendable {

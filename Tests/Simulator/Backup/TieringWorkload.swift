@@ -2,6 +2,7 @@ import MartletAdminCore
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaProtocol
+import MartletModelSupport
 import MartletRuntime
 
 /// Makes a site's topic with retention a tiered one, and checks what its replicas serve.

@@ -1,14 +1,16 @@
 import MartletBugInjection
 import MartletBytes
 import MartletConfiguration
+import MartletEtcdModels
 import MartletFiles
 import MartletMetadata
+import MartletModelSupport
 import MartletRuntime
 import MartletSimulatedDisk
 
 /// A whole broker with its clients, on one thread: processes of a simulation that talk over its network. The broker has several
 /// lives on one disk, and its clients outlive it. What they were promised holds in each life.
-package struct BrokerModelRun: ModelRun {
+package struct BrokerModelRun: TimedModelRun {
     package static let lives = 6
     private static let directories = ["/a", "/b"]
     /// How long a stop may take, and how long a start.

@@ -1,6 +1,8 @@
 import Glibc
 import MartletBytes
 import MartletKafkaProtocol
+import MartletLogModels
+import MartletModelSupport
 import MartletRecords
 import MartletRuntime
 import Synchronization

@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletKafkaProtocol
+import MartletModelSupport
 import MartletRecords
 
 /// A consumer of all partitions. On each connection it reads everything from the start, and then waits for more.

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletModelSupport
 
 /// A member of a classic group, which commits higher and higher offsets and looks at what is committed. Others may join the group
 /// and have it join again.

@@ -1,3 +1,6 @@
+import MartletEtcdModels
+import MartletModelSupport
+
 /// A broker that becomes the first one of a cluster while its clients work, and is alone again later. It may end at any moment of that.
 /// All promises that it has made before have to hold afterwards.
 package struct GrowthModelRun: ModelRun {

@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletKafkaProtocol
+import MartletModelSupport
 
 /// An idempotent producer of one partition. It sends a batch again until the batch is acknowledged. Each batch is in the log at most
 /// once.

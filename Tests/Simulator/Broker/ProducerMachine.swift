@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletKafkaProtocol
+import MartletModelSupport
 
 /// A producer without sequences. It never sends a batch again, so each of its batches is in the log once or not at all.
 struct ProducerMachine: ClientMachine {

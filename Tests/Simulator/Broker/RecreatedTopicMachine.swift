@@ -1,6 +1,8 @@
 import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletLogModels
+import MartletModelSupport
 import MartletRecords
 
 /// Creates a topic, writes to it, reads it, deletes it, and creates another topic with the same name. No other client uses the topic.

@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletKafkaProtocol
+import MartletModelSupport
 
 /// A request of a client, and what the client wants with the response.
 struct ClientRequest<Purpose: Sendable>: Sendable {

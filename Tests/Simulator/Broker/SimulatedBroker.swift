@@ -1,6 +1,8 @@
 import MartletBroker
 import MartletBrokerCore
+import MartletBucketModels
 import MartletConfiguration
+import MartletEtcdModels
 import MartletFiles
 import MartletReplication
 import MartletRuntime

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletModelSupport
 
 /// Creates topics, one after the other.
 struct TopicCreator: ClientMachine {

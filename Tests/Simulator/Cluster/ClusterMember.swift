@@ -1,6 +1,9 @@
+import MartletBucketModels
 import MartletBytes
 import MartletConfiguration
+import MartletEtcdModels
 import MartletFiles
+import MartletModelSupport
 import MartletReplication
 import MartletRuntime
 import MartletSimulatedDisk

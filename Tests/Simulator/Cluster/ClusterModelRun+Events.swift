@@ -1,5 +1,7 @@
 import MartletBytes
+import MartletEtcdModels
 import MartletMetadata
+import MartletModelSupport
 import MartletRuntime
 
 /// What goes wrong in a cluster. Several of these may last at the same time.

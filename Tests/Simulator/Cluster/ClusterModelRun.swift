@@ -1,14 +1,16 @@
 import MartletBugInjection
 import MartletBytes
 import MartletConfiguration
+import MartletEtcdModels
 import MartletFiles
 import MartletLogging
 import MartletMetadata
+import MartletModelSupport
 import MartletRuntime
 
 /// Whole brokers of one cluster with their clients, on one thread. Brokers end and start again while the clients go on. After
 /// each life all brokers run, and have to hold what any of them has promised.
-package struct ClusterModelRun: ModelRun {
+package struct ClusterModelRun: TimedModelRun {
     package static let lives = 5
     /// How long the cluster may take until it is whole again.
     static let patience = Interval.seconds(60)

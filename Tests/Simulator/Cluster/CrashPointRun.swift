@@ -1,11 +1,12 @@
 import MartletBytes
 import MartletMetadata
+import MartletModelSupport
 import MartletRuntime
 import MartletTransactionCoordinator
 
 /// One transaction in each life, with a crash at another point of it: when each of its appends is written, and when it
 /// is committed. Any 40 seeds in a row have each victim with each version, outcome and kind of crash.
-package struct CrashPointRun: ModelRun {
+package struct CrashPointRun: TimedModelRun {
     private enum Victim: CaseIterable {
         case onlyBroker, coordinator, partitionLeader, groupCoordinator, allBrokers
     }

@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletMetadata
+import MartletModelSupport
 
 /// Compares each image of the metadata with the one before, for what a move must never do.
 final class MoveAudit {

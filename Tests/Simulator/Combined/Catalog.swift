@@ -2,6 +2,7 @@ import MartletAdminCore
 import MartletBytes
 import MartletKafkaClientCore
 import MartletMetadata
+import MartletModelSupport
 import MartletRuntime
 import MartletSchemaRegistry
 import MartletServerAdmin

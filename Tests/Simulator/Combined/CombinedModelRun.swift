@@ -1,10 +1,12 @@
 import MartletAdminCore
 import MartletBugInjection
 import MartletBytes
+import MartletEtcdModels
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMirroring
+import MartletModelSupport
 import MartletRuntime
 
 /// Two Kafka clusters in which all features are used at the same time, while brokers end and disks are slow, full or fail.
@@ -14,7 +16,7 @@ import MartletRuntime
 ///
 /// Every fourth seed also has quiet periods of minutes, for what only happens after a long time. The README says which
 /// seeds have which workloads.
-package final class CombinedModelRun: ModelRun {
+package final class CombinedModelRun: TimedModelRun {
     /// A part of the model that runs alone, because the whole meets its rare cases too seldom.
     package enum Focus {
         /// The only operation throttles the mirrors, so that one is slow at the moment when its source removes a

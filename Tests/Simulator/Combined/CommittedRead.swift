@@ -3,6 +3,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaProtocol
+import MartletModelSupport
 import MartletRecords
 import MartletRuntime
 import MartletTopicRecords

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletLogStorage
 import MartletMetadata
+import MartletModelSupport
 import MartletReplication
 
 /// Checks that every replica which the metadata would let lead has synced all records that any replica has committed. Unlike

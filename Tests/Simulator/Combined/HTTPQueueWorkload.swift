@@ -4,6 +4,7 @@ import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletModelSupport
 import MartletRecords
 import MartletRuntime
 

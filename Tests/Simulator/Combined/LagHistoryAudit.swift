@@ -1,4 +1,5 @@
 import MartletAdminCore
+import MartletModelSupport
 
 /// Checks the lag history of one group at the end of each life.
 struct LagHistoryAudit {

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletModelSupport
 
 /// Every record that the writers have sent, what became of it, and what was deleted on purpose.
 struct RecordHistory: Sendable {

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaConnections
+import MartletModelSupport
 import MartletRecords
 import MartletRuntime
 

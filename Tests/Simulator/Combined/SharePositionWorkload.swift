@@ -3,6 +3,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletModelSupport
 import MartletRuntime
 
 /// A share group that is reset, and whose topic gets more partitions and loses committed records by unclean elections.

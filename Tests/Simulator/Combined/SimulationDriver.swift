@@ -1,4 +1,5 @@
 import MartletLogging
+import MartletModelSupport
 import MartletRuntime
 
 /// Steps a simulation for a workload that is written as a sequence of blocking calls, and checks invariants between the steps.

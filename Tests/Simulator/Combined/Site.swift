@@ -1,12 +1,15 @@
 import MartletAdminCore
+import MartletBucketModels
 import MartletBytes
 import MartletConfiguration
 import MartletEmbeddedStore
+import MartletEtcdModels
 import MartletEtcdStore
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletModelSupport
 import MartletRuntime
 import MartletSimulatedDisk
 

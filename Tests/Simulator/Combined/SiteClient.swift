@@ -5,9 +5,9 @@ import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMirroring
+import MartletModelSupport
 import MartletRuntime
 import MartletServerAdmin
-import Synchronization
 
 /// Martlet's own client in a process of the simulation, with calls that step the simulation until they have a result.
 final class SiteClient {
@@ -155,17 +155,5 @@ final class SiteClient {
     @discardableResult
     func send(_ command: MirrorCommand) throws -> [ManageMirrorsResponse.MirrorStatus] {
         try call { $0.client.admin.mirrors.send(command, doing: "a mirror's command", completion: $1) }
-    }
-}
-
-/// A value that the processes of a simulation share with its workload.
-final class Shared<Value: Sendable>: Sendable {
-    private let value: Mutex<Value>
-
-    init(_ value: Value) { self.value = Mutex(value) }
-
-    @discardableResult
-    func change<Result: Sendable>(_ body: (inout Value) throws -> Result) rethrows -> Result {
-        try value.withLock { try body(&$0) }
     }
 }

@@ -2,6 +2,7 @@ import MartletAdminCore
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaProtocol
+import MartletModelSupport
 
 /// Gives a site rules for topics, and keeps requesting what they forbid.
 ///

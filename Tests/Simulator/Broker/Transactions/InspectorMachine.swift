@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletModelSupport
 
 /// Reads the offsets that transactions commit. While they settle, it also asks what is still open.
 struct InspectorMachine: ClientMachine {

@@ -1,3 +1,5 @@
+import MartletModelSupport
+
 /// What all clients know of transactions. Each has a number, which is also the offset that it commits.
 struct TransactionHistory {
     private struct Transaction {

@@ -2,6 +2,7 @@ import MartletBytes
 import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletModelSupport
 import MartletTransactionCoordinator
 
 /// One request of a transactional producer.

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletModelSupport
 import MartletRuntime
 import MartletTransactionCoordinator
 

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletCoordination
 import MartletKafkaProtocol
+import MartletModelSupport
 import MartletRuntime
 import MartletTransactionCoordinator
 

@@ -2,7 +2,6 @@ import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
-import MartletSimulator
 import MartletTestSupport
 import Testing
 

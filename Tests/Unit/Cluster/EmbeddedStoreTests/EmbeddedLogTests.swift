@@ -1,9 +1,9 @@
 import MartletBytes
 import MartletEmbeddedStore
+import MartletEmbeddedStoreModels
 import MartletFiles
 import MartletMetadata
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 @Suite struct EmbeddedLogTests {

@@ -1,4 +1,5 @@
-import MartletSimulator
+import MartletEmbeddedStoreModels
+import MartletModelSupport
 import MartletTestSupport
 import Testing
 

@@ -1,6 +1,5 @@
 import MartletEmbeddedStore
 import MartletFiles
-import MartletSimulator
 import MartletTestSupport
 import Testing
 

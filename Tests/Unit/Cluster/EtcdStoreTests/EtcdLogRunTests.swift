@@ -1,4 +1,5 @@
-import MartletSimulator
+import MartletEtcdModels
+import MartletModelSupport
 import MartletTestSupport
 import Testing
 
@@ -41,7 +42,9 @@ import Testing
 
     /// A watch is silent at the end of the first life, and only an entry shows that.
     @Test func aSilentWatchIsOpenedAgain() throws {
-        #expect(try Model.etcdLog.failure(of: 958_412_551)?.description == nil)
+        var run = try EtcdLogModelRun(seed: 958_412_551)
+        let failure = try run.runAllLives()
+        #expect(failure?.description == nil)
     }
 
     /// `Simulate large 100 500000` runs the same at the size that CLUSTER.md reports.

@@ -1,7 +1,7 @@
 import MartletBytes
+import MartletEtcdModels
 import MartletEtcdStore
 import MartletMetadata
-import MartletSimulator
 import Testing
 
 /// A broker is asked to recover the log while a response of the lost etcd, with one more entry, is on its way to it.

@@ -1,7 +1,7 @@
 import MartletBytes
+import MartletEtcdModels
 import MartletFiles
 import MartletMetadata
-import MartletSimulator
 import Testing
 
 @testable import MartletEtcdStore

@@ -1,7 +1,7 @@
 import MartletBytes
+import MartletEtcdModels
 import MartletMetadata
 import MartletSASL
-import MartletSimulator
 import Testing
 
 @testable import MartletEtcdStore

@@ -2,10 +2,10 @@ import MartletBytes
 import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletLogModels
 import MartletMetadata
 import MartletRecords
 import MartletRuntime
-import MartletSimulator
 import Synchronization
 import Testing
 

@@ -1,3 +1,4 @@
+import MartletModelSupport
 import MartletSimulator
 import MartletTestSupport
 import Testing

@@ -1,12 +1,13 @@
 import MartletBroker
 import MartletBytes
+import MartletEtcdModels
 import MartletFiles
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletLogModels
 import MartletMetadata
 import MartletRuntime
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 @testable import MartletBrokerCore

@@ -2,9 +2,9 @@ import MartletBytes
 import MartletFiles
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletLogModels
 import MartletMetadata
 import MartletRuntime
-import MartletSimulator
 import Testing
 
 /// A replica that becomes the leader does not serve what was deleted while it was away, or before it existed.

@@ -1,6 +1,7 @@
 import MartletBroker
 import MartletBytes
 import MartletConfiguration
+import MartletEtcdModels
 import MartletFiles
 import MartletMetadata
 import MartletRuntime

@@ -1,9 +1,9 @@
 import MartletBytes
 import MartletDiskScheduler
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 @Suite struct SyncRoundsTests {

@@ -1,11 +1,11 @@
 import Foundation
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletRecords
 import MartletRuntime
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 @testable import MartletDiskScheduler

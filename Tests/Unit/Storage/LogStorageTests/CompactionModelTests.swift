@@ -1,5 +1,6 @@
 import MartletFiles
-import MartletSimulator
+import MartletLogModels
+import MartletModelSupport
 import MartletTestSupport
 import Testing
 

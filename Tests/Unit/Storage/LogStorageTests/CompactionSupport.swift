@@ -1,8 +1,8 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletRecords
-import MartletSimulator
 import Testing
 
 extension LogHarness {

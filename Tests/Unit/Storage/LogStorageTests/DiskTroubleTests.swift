@@ -1,10 +1,10 @@
 import MartletBugInjection
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 struct DiskTroubleTests {

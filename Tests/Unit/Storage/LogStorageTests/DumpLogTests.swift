@@ -1,9 +1,9 @@
 import Foundation
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletRecords
-import MartletSimulator
 import MartletTestSupport
 import Testing
 

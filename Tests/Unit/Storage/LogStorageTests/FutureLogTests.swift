@@ -1,6 +1,6 @@
 import MartletBytes
 import MartletFiles
-import MartletSimulator
+import MartletLogModels
 import Testing
 
 @testable import MartletLogStorage

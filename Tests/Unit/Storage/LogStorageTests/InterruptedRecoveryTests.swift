@@ -1,9 +1,9 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 /// A crash in the middle of recovery leaves nothing by which the next one is misled.

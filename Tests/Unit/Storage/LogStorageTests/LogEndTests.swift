@@ -1,8 +1,8 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 /// The end that is read from a log's files is the one that its recovery finds.

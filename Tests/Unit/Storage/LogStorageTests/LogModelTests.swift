@@ -1,6 +1,7 @@
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
-import MartletSimulator
+import MartletModelSupport
 import MartletTestSupport
 import Testing
 

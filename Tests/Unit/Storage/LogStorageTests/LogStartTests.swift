@@ -1,6 +1,6 @@
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
-import MartletSimulator
 import Testing
 
 /// Where a log starts when what the checkpoints say cannot be true, or they say nothing.

@@ -1,8 +1,8 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 struct RetentionTests {

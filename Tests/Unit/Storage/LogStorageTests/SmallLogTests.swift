@@ -1,8 +1,9 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
+import MartletModelSupport
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 /// What a log with a few records costs, and how many of them are recovered together.

@@ -1,8 +1,8 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletRecords
-import MartletSimulator
 import Testing
 
 /// A directory of the real file system that goes away with the test.

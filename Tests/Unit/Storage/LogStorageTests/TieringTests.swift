@@ -1,7 +1,7 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletRecords
-import MartletSimulator
 import Testing
 
 @testable import MartletLogStorage

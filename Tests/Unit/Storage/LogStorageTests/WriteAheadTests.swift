@@ -1,8 +1,9 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
+import MartletModelSupport
 import MartletSimulatedDisk
-import MartletSimulator
 import MartletTestSupport
 import MartletWriteAheadLog
 import Testing
@@ -82,7 +83,8 @@ private final class LoggedHarness {
 
 @Suite struct WriteAheadTests {
     @Test(arguments: TestSettings.cases(0..<8, quick: 2)) func theLogIsWhatTheModelSays(part: Int) throws {
-        let failure = try Model.writeAhead.failure(of: TestSettings.seed &+ UInt64(part))
+        var run = try WriteAheadModelRun(seed: TestSettings.seed &+ UInt64(part))
+        let failure = try run.runAllLives()
         #expect(failure?.description == nil, "\(failure?.trace.joined(separator: "\n") ?? "")")
     }
 

@@ -1,9 +1,9 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 /// What may happen to a log between the start and the end of a write, as on a slow disk.

@@ -1,4 +1,5 @@
-import MartletSimulator
+import MartletModelSupport
+import MartletPartitionModels
 import MartletTestSupport
 import Testing
 

@@ -1,6 +1,7 @@
+import MartletBucketModels
 import MartletBytes
+import MartletModelSupport
 import MartletObjectStorage
-import MartletSimulator
 import MartletTestSupport
 import Testing
 

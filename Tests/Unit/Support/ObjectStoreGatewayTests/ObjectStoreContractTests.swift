@@ -1,8 +1,9 @@
 import Foundation
+import MartletBucketModels
 import MartletFiles
+import MartletModelSupport
 import MartletObjectStorage
 import MartletRuntime
-import MartletSimulator
 import MartletTestSupport
 import Testing
 

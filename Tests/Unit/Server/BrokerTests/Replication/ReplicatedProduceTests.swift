@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletConfiguration
+import MartletEtcdModels
 import MartletFiles
 import MartletKafkaConnections
 import MartletKafkaMessages

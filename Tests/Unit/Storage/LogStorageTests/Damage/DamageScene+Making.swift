@@ -1,9 +1,9 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
-import MartletSimulator
 
 extension DamageScene {
     static let plain = TopicPartition(topic: "plain", partition: 0)

@@ -1,9 +1,9 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
-import MartletSimulator
 import Testing
 
 /// Damage to what lies outside the checksums, and to what only the indexes tell.

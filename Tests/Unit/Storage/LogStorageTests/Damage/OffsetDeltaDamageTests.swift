@@ -1,8 +1,8 @@
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
-import MartletSimulator
 import MartletTestSupport
 import Testing
 

@@ -1,7 +1,7 @@
 import MartletBytes
 import MartletFiles
+import MartletLogModels
 import MartletLogStorage
-import MartletSimulator
 import MartletTestSupport
 import Testing
 
