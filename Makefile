@@ -133,7 +133,7 @@ while IFS= read -r line; do \
 		address=$${line#martlet ready on }; option=; \
 		if [ "$$address" != localhost:9092 ]; then option=" --bootstrap $$address"; fi; \
 		sed -e "s/localhost:9092/$$address/" -e "s/localhost:9644/$(HTTP)/" -e "s/localhost:8081/$(REGISTRY)/" \
-			-e "/bin\/martlet/s/\$$/$$option/" docs/try-next.txt;; \
+			-e "/bin\/martlet/s/\$$/$$option/" docs/start/try-next.txt;; \
 	esac; \
 done
 endef
@@ -310,7 +310,7 @@ test-acceptance: build build-tests test-tools client-tools console-tools java-pa
 test-examples: build-development test-tools java-packages all-examples ## Run the applications in Examples, and kill their parts
 	$(PYTEST) Tests/Examples -n 2 $(PYTEST_FLAGS)
 
-bench: build kafka-home java-packages .build/bench/installed ## Measure producers with keys beside Apache Kafka, and write the results to docs/PERFORMANCE.md (15 minutes)
+bench: build kafka-home java-packages .build/bench/installed ## Measure producers with keys beside Apache Kafka, and write the results to docs/start/PERFORMANCE.md (15 minutes)
 	KAFKA_HOME='$(KAFKA_HOME)' .build/bench/bin/python -B Benchmarks/keyed.py $(BENCH_FLAGS)
 
 .build/bench/installed: Benchmarks/requirements.txt | test-packages
@@ -386,7 +386,7 @@ client-docs: toolchain build-packages ## Build the documentation of the Swift li
 	done
 	docc merge .build/symbols/*.doccarchive --synthesized-landing-page-name Martlet -o .build/client-docs
 
-compatibility: ## Write docs/COMPATIBILITY.md from the list of accepted differences
+compatibility: ## Write docs/start/COMPATIBILITY.md from the list of accepted differences
 	python3 Tests/Conformance/compatibility.py
 
 format: $(RUFF) ## Format the Swift and Python sources

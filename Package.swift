@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// docs/ARCHITECTURE.md has a diagram of these layers. A target imports only what it depends on here.
+// docs/internals/ARCHITECTURE.md has a diagram of these layers. A target imports only what it depends on here.
 
 let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),

@@ -66,7 +66,7 @@ public final class Transact {
                     producer.beginTransaction();
                     producer.send(new ProducerRecord<>(topic, partition, null, VALUE));
                     double ending = now();
-                    // Without it the client may send the commit before the record: see docs/TRANSACTIONS.md.
+                    // Without it the client may send the commit before the record: see docs/use/TRANSACTIONS.md.
                     producer.flush();
                     producer.commitTransaction();
                     times.add(new double[] {now() - due, now() - ending});

@@ -4,7 +4,7 @@
 `make bench` runs this.
 
 Each round gives every load to each broker in turn, every other round in reverse. The results are printed as Markdown,
-with ratios taken within each round. `--publish` puts them, and plots, into docs/PERFORMANCE.md.
+with ratios taken within each round. `--publish` puts them, and plots, into docs/start/PERFORMANCE.md.
 """
 
 import argparse
@@ -248,7 +248,7 @@ def main():
     )
     print(text)
     if options.publish:
-        keyed_report.publish(text, results, HERE.parent / "docs")
+        keyed_report.publish(text, results, HERE.parent / "docs/start")
 
 
 if __name__ == "__main__":

@@ -263,8 +263,8 @@ def client_metrics(seeds):
 
 
 def declarations(seeds):
-    """The files of docs/APPLY.md, and the forms of YAML that they lack."""
-    for language, text in code_blocks("docs/APPLY.md"):
+    """The files of docs/operate/APPLY.md, and the forms of YAML that they lack."""
+    for language, text in code_blocks("docs/operate/APPLY.md"):
         files = [text] if language == "yaml" else re.findall(r"<<'END'\n(.*?)^END", text, re.MULTILINE | re.DOTALL)
         for file in files:
             seeds.add("declarations", file.encode())

@@ -411,7 +411,7 @@ def notes(version):
     if is_final and not changes:
         raise ReleaseError(f"CHANGELOG.md has nothing under the heading {version}")
     return (
-        "The lines of docs/INSTALL.md install this release with these values:\n\n"
+        "The lines of docs/start/INSTALL.md install this release with these values:\n\n"
         f"    VERSION={version}\n"
         f"    IMAGE={os.environ['RELEASE_IMAGE']}\n"
         f"    CHARTS={os.environ['RELEASE_CHARTS']}\n"

@@ -1,4 +1,4 @@
-"""Writes docs/COMPATIBILITY.md from the lists of differences that the conformance suite accepts."""
+"""Writes docs/start/COMPATIBILITY.md from the lists of differences that the conformance suite accepts."""
 
 from itertools import groupby
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 ACCEPTED = ROOT / "Tests/Conformance/accepted.txt"
 ACCEPTED_IN_A_CLUSTER = ROOT / "Tests/Conformance/accepted-in-a-cluster.txt"
-DOCUMENT = ROOT / "docs/COMPATIBILITY.md"
+DOCUMENT = ROOT / "docs/start/COMPATIBILITY.md"
 
 INTRODUCTION = """\
 # Where Martlet differs from Apache Kafka
@@ -19,7 +19,7 @@ consumer protocol of KIP-848, share groups, streams groups, and committed offset
 are the differences that are known and meant; any other fails the tests. A line goes when the feature that it waits for
 comes.
 
-Some 850 further responses are [compared on three brokers](../Tests/Conformance/test_three_brokers.py): at a partition's leader, at its
+Some 850 further responses are [compared on three brokers](../../Tests/Conformance/test_three_brokers.py): at a partition's leader, at its
 follower, at a broker without it, at the wrong coordinator, while a broker is stopped, and with names that a request repeats.
 
 What the comparison leaves open, because a broker is free there: ids, epochs and addresses of its own, the texts of error
@@ -41,11 +41,11 @@ Not among the scenarios, and different:
 * `listeners` and `listener.security.protocol.map` change at a restart only.
 * A lowered `retention.ms` or `retention.bytes` deletes old segments at once; Kafka waits for its next check, up to 5 minutes.
 * The patterns of client metrics subscriptions have RE2's syntax. Of wrong ones only unbalanced brackets are refused; the
-  others match no client. [Client telemetry](CLIENT-TELEMETRY.md#differences-from-kafka) lists further differences.
+  others match no client. [Client telemetry](../operate/CLIENT-TELEMETRY.md#differences-from-kafka) lists further differences.
 * The address of an `ip` quota is numbers, not a host's name.
 * A fetch counts with its records' bytes for a quota, and not with what is around them.
 * The time of a request, for `request_percentage`, is that of its shard and of the worker threads that check its batches, without the disk's.
-* `__consumer_offsets` also has each group's [lag history](OBSERVABILITY.md#the-lag-history), in records of a type that Kafka lacks.
+* `__consumer_offsets` also has each group's [lag history](../operate/OBSERVABILITY.md#the-lag-history), in records of a type that Kafka lacks.
 * A classic group that has not had a generation yet is not written to `__consumer_offsets`.
 * An address's `connection_creation_rate` counts for this machine's own addresses too; other limits of connections do not.
 
@@ -61,7 +61,7 @@ Logins by SASL:
 * A user's name and a salt have at most 1,024 bytes. The owner of a delegation token must be a `User`. There are at most 20,000 tokens,
   2,000 of one requester, each with 2,048 bytes of principals; a further one gets POLICY_VIOLATION.
 
-With an authorizer ([the comparison](../Tests/Acceptance/security/test_authorization_matrix.py) has each difference):
+With an authorizer ([the comparison](../../Tests/Acceptance/security/test_authorization_matrix.py) has each difference):
 
 * A fetch session serves only the user who has opened it.
 * A rule or filter with a wrong code fails by itself, where Kafka fails the whole request or closes the connection.
@@ -75,7 +75,7 @@ KAFKA_4_4 = """\
 
 **No broker or client of Kafka 4.4 was at hand, so nothing of that release was compared with it.** Martlet's definitions follow Kafka's
 upgrade notes and development branch, and the codecs that other projects have generated from Kafka's definitions.
-[The tests](../Tests/Acceptance/clients/test_kafka_4_4.py) send the new requests themselves.
+[The tests](../../Tests/Acceptance/clients/test_kafka_4_4.py) send the new requests themselves.
 
 | New in 4.4 | In Martlet |
 |---|---|
@@ -86,9 +86,9 @@ upgrade notes and development branch, and the codecs that other projects have ge
 | StreamsGroupHeartbeat 1 | It allows static members and offsets of tasks; version 0 refuses them, as Kafka 4.3 does. The offsets are neither described nor used for assignments. |
 | Assignors of streams groups (KIP-1357) | Only `sticky` exists. Other entries of `group.streams.assignors` cause a warning. There are no warm-up tasks. |
 | UnregisterController (KIP-1312) | The response is CONTROLLER_ID_NOT_REGISTERED, because Martlet has no separate controllers. |
-| ACLs for subnets (KIP-1276) | They [work](security/ACCESS.md#addresses) from `metadata.version` 32 on. |
-| `remote.copy.lag.*` (KIP-1241) | These settings are accepted, but [delay no upload](TIERED-STORAGE.md#settings). A topic is described with them only if it sets them. |
-| `metadata.version` 31 to 33, `share.version` 2 | They [can be set, and taken back](UPGRADES.md#feature-levels). A new cluster begins with 30 and 1. |
+| ACLs for subnets (KIP-1276) | They [work](../operate/security/ACCESS.md#addresses) from `metadata.version` 32 on. |
+| `remote.copy.lag.*` (KIP-1241) | These settings are accepted, but [delay no upload](../operate/TIERED-STORAGE.md#settings). A topic is described with them only if it sets them. |
+| `metadata.version` 31 to 33, `share.version` 2 | They [can be set, and taken back](../operate/UPGRADES.md#feature-levels). A new cluster begins with 30 and 1. |
 
 ## The accepted differences from Kafka 4.3.1
 """  # noqa: E501

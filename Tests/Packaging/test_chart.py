@@ -19,7 +19,9 @@ from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 CHART = ROOT / "deploy/helm/martlet"
-EXAMPLES = re.findall(r"^```yaml\n(.*?)^```$", (ROOT / "docs/KUBERNETES.md").read_text(), re.MULTILINE | re.DOTALL)
+EXAMPLES = re.findall(
+    r"^```yaml\n(.*?)^```$", (ROOT / "docs/operate/KUBERNETES.md").read_text(), re.MULTILINE | re.DOTALL
+)
 DECLARATIONS, DOCUMENTED, ADDITIONS = EXAMPLES
 SECURED = "tls.secretName=tls,users.secretName=users"
 NODE_PORTS = "external.type=NodePort,external.allowAnonymous=true"
@@ -146,7 +148,7 @@ def test_the_monitor_finds_each_broker_once():
 def test_the_alerts_fire_for_this_release_alone(tmp_path):
     settings = "serviceMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.alertLabels.team=data"
     spec = named("PrometheusRule", render(f"{settings},prometheusRule.disabledAlerts[0]=SlowDisk"))["martlet"]["spec"]
-    documented = yaml.safe_load((ROOT / "docs/prometheus/alerts.yml").read_text())["groups"][0]["rules"]
+    documented = yaml.safe_load((ROOT / "docs/operate/prometheus/alerts.yml").read_text())["groups"][0]["rules"]
     rules = spec["groups"][0]["rules"]
     assert [rule["alert"] for rule in rules] == [rule["alert"] for rule in documented if rule["alert"] != "SlowDisk"]
 

@@ -1,4 +1,4 @@
-"""What docs/CONTAINERS.md promises of the image."""
+"""What docs/start/CONTAINERS.md promises of the image."""
 
 import http.client
 import json

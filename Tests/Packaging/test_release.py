@@ -1,7 +1,7 @@
 """`make release-rehearsal`: packaging/release.py publishes to registries on this machine.
 
-The first tests publish the files of `make dist`, and install them by the lines of docs/INSTALL.md. The files for the
-other processor are placeholders. The tests of failures use placeholders for both.
+The first tests publish the files of `make dist`, and install them by the lines of docs/start/INSTALL.md. The files for
+the other processor are placeholders. The tests of failures use placeholders for both.
 """
 
 import itertools
@@ -27,7 +27,7 @@ pytestmark = [
 ]
 OWN_MACHINE = os.uname().machine
 (OTHER_MACHINE,) = ARCHITECTURES.keys() - {OWN_MACHINE}
-DOCUMENTED = {line.split()[0]: line.strip() for line in shell_blocks("docs/INSTALL.md", "## From a release")}
+DOCUMENTED = {line.split()[0]: line.strip() for line in shell_blocks("docs/start/INSTALL.md", "## From a release")}
 
 
 @dataclass

@@ -3,7 +3,7 @@ import Testing
 
 /// What the documents say of the repository is true.
 struct DocumentTests {
-    static let documents = ["README.md", "README.ko.md", "CONTRIBUTING.md", "docs/ARCHITECTURE.md"]
+    static let documents = ["README.md", "README.ko.md", "CONTRIBUTING.md", "docs/internals/ARCHITECTURE.md"]
 
     @Test(arguments: documents) func everyPathExists(document: String) {
         for path in paths(in: Repository.text(of: document)) {

@@ -1,4 +1,4 @@
-"""The result that a filter must have: that of Google's CEL in C++, except for the differences in docs/FILTERS.md.
+"""The result that a filter must have: that of Google's CEL in C++, except for the differences in docs/use/FILTERS.md.
 
 The real CEL does each operation, unless a `Difference` applies to its operands. That difference then gives the exact
 result, so it cannot hide another one in the same expression. If none has applied, CEL also evaluates the whole text.
@@ -24,7 +24,7 @@ ENVIRONMENT = cel.NewEnv(
 
 
 class Difference(enum.Enum):
-    """The values are the titles in docs/FILTERS.md."""
+    """The values are the titles in docs/use/FILTERS.md."""
 
     NUMERIC_STRINGS = "Numbers in strings"
     ONE_KIND_OF_NUMBER = "One kind of number"

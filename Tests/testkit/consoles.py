@@ -125,7 +125,7 @@ def secured_cluster(directory, settings=None):
 @contextlib.contextmanager
 def behind_nginx(site, directory, port=None, locations=""):
     """The site under the path /kafka/ of an nginx with the configuration that CONSOLE.md shows, and `locations`."""
-    (documented,) = re.findall(r"```nginx\n(.*?)```", (ROOT / "docs/CONSOLE.md").read_text(), re.DOTALL)
+    (documented,) = re.findall(r"```nginx\n(.*?)```", (ROOT / "docs/use/CONSOLE.md").read_text(), re.DOTALL)
     port = port or reserve_port()
     identity = Identity(directory).issue("CN=proxy", "localhost")
     temporary = " ".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))

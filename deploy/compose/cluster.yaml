@@ -1,5 +1,5 @@
 # Three brokers and their etcd, without logins: localhost:9092 to 9094 for this machine, broker-1:19092 to broker-3:19092 for
-# containers. See docs/COMPOSE.md.
+# containers. See docs/start/COMPOSE.md.
 name: martlet-cluster
 
 x-broker: &broker

@@ -1,4 +1,4 @@
-# One broker, without logins: localhost:9092 for this machine, martlet:19092 for containers. See docs/COMPOSE.md.
+# One broker, without logins: localhost:9092 for this machine, martlet:19092 for containers. See docs/start/COMPOSE.md.
 name: martlet
 
 services:

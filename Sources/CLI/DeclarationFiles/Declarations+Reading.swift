@@ -7,7 +7,7 @@ extension Declarations {
     /// The limit for the rules of a file. Roles and resources multiply.
     private static let maximumRules = 100_000
 
-    /// Reads a file of declarations, in YAML or JSON. docs/APPLY.md has its format.
+    /// Reads a file of declarations, in YAML or JSON. docs/operate/APPLY.md has its format.
     ///
     /// - Throws: the first error, with its line. A file that declares nothing is an error too.
     package init(parsing bytes: [UInt8]) throws(YAMLError) {

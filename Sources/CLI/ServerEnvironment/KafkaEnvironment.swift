@@ -4,7 +4,7 @@ import MartletRuntime
 import MartletSASL
 
 /// Configures a broker as the container images of Apache Kafka, Bitnami and Confluent do (`martlet server --kafka-env`).
-/// docs/CONTAINERS.md has the rules.
+/// docs/start/CONTAINERS.md has the rules.
 package struct KafkaEnvironment {
     private static let mountedFiles = [
         "/mnt/shared/config", "/bitnami/kafka/config", "/opt/bitnami/kafka/config", "/opt/kafka/config", "/etc/kafka",

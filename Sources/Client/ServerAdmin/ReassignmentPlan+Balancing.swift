@@ -52,7 +52,7 @@ extension ReassignmentPlan {
                 advice: """
                     Add a broker first, or give their topics fewer replicas (martlet cluster move TOPIC --to …). A broker on a \
                     new machine can also take the place of this one, with the same node.id and an empty directory: \
-                    docs/CLUSTER.md says how.
+                    docs/operate/CLUSTER.md says how.
                     """)
         }
         for move in plan.moves { place(move.partition, on: move.to.map(\.rawValue)) }

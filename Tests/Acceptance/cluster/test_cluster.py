@@ -104,7 +104,7 @@ def test_the_hints_of_make_cluster_work_and_make_cluster_stop_ends_it(tmp_path, 
 
 def test_the_tour_goes_on_with_three_brokers(tmp_path, cluster):
     (tmp_path / "cluster-data").symlink_to(tmp_path / "data")
-    (_, script), (_, printed) = code_blocks("docs/TOUR.md", "## Three brokers")
+    (_, script), (_, printed) = code_blocks("docs/start/TOUR.md", "## Three brokers")
     assert run(script, checkout(tmp_path, cluster)) == printed
     cluster.wait_for("Broker 2 has ended")
 

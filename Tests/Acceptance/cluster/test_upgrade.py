@@ -1,4 +1,4 @@
-"""A cluster of an earlier version is upgraded one broker at a time while it serves, as docs/UPGRADES.md describes.
+"""A cluster of an earlier version is upgraded one broker at a time while it serves (docs/operate/UPGRADES.md).
 
 EARLIER_MARTLET names the release of commit 8023af66, or of a later one.
 """

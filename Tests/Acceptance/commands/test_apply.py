@@ -1,4 +1,4 @@
-"""`martlet apply`, as docs/APPLY.md describes it. The tests without the mark `martlet` run against Kafka too."""
+"""`martlet apply` (docs/operate/APPLY.md). The tests without the mark `martlet` run against Kafka too."""
 
 import json
 import os
@@ -18,7 +18,7 @@ from testkit.selection import need
 from testkit.waiting import wait_until
 
 UNCHANGED = "the cluster has what the file declares\n"
-ACCESS = next(text for language, text in code_blocks("docs/APPLY.md") if language == "yaml")
+ACCESS = next(text for language, text in code_blocks("docs/operate/APPLY.md") if language == "yaml")
 
 
 def apply(broker, text, *options, status=0):
@@ -37,8 +37,10 @@ def settle(broker, text):
 @pytest.mark.martlet
 def test_the_page(broker, tmp_path):
     environment = {"PATH": f"{checkout(tmp_path, broker)}/.build/bin:{os.environ['PATH']}"}
-    printed = run_script("".join(shell_blocks("docs/APPLY.md")), cwd=tmp_path, env=environment).stdout
-    assert printed.startswith(next(text for language, text in code_blocks("docs/APPLY.md") if language == "text"))
+    printed = run_script("".join(shell_blocks("docs/operate/APPLY.md")), cwd=tmp_path, env=environment).stdout
+    assert printed.startswith(
+        next(text for language, text in code_blocks("docs/operate/APPLY.md") if language == "text")
+    )
     assert topics(broker) == {"orders": 12}
 
 

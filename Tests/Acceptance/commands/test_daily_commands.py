@@ -1,4 +1,4 @@
-"""The commands of docs/COMMANDS.md: lists with figures, searches, `get`, `replay`, `topic trim`, `top` and `--json`."""
+"""docs/use/COMMANDS.md: lists with figures, searches, `get`, `replay`, `topic trim`, `top` and `--json`."""
 
 import os
 import re
@@ -271,7 +271,7 @@ def test_top_restores_the_terminal(own, ending):
 
 
 def test_the_page_works_when_pasted(own):
-    blocks = shell_blocks("docs/COMMANDS.md")
+    blocks = shell_blocks("docs/use/COMMANDS.md")
     script = f'martlet() {{ "{BINARY}" "$@" -b {own.broker.address}; }}\n' + "".join(blocks)
     run_script(script, timeout=120)
     assert own.run("get shop.orders eve").stdout == '{"item": "oat"}\n'

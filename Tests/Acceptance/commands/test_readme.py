@@ -15,8 +15,8 @@ from testkit.reserved_ports import reserve_port, reserve_ports
 
 pytestmark = pytest.mark.martlet
 SHORT_TOUR = {"README.md": "## A short tour", "README.ko.md": "## 잠깐 둘러보기"}
-TOUR = {"docs/TOUR.md": "## One broker", "docs/TOUR.ko.md": "## 브로커 한 대"}
-CLUSTER_TOUR = {"docs/TOUR.md": "## Three brokers", "docs/TOUR.ko.md": "## 브로커 세 대"}
+TOUR = {"docs/start/TOUR.md": "## One broker", "docs/start/TOUR.ko.md": "## 브로커 한 대"}
+CLUSTER_TOUR = {"docs/start/TOUR.md": "## Three brokers", "docs/start/TOUR.ko.md": "## 브로커 세 대"}
 
 
 @pytest.mark.gate
@@ -28,7 +28,7 @@ def test_tour(make_broker, tmp_path):
     place = checkout(tmp_path, broker)
     printed = None
     for language, text in code_blocks("README.md", SHORT_TOUR["README.md"]) + code_blocks(
-        "docs/TOUR.md", TOUR["docs/TOUR.md"]
+        "docs/start/TOUR.md", TOUR["docs/start/TOUR.md"]
     ):
         if language == "text":
             assert printed == text
@@ -78,7 +78,7 @@ def test_both_readmes_have_the_same_shape():
 def test_the_figures_of_the_readme_are_those_of_the_page_about_performance(readme):
     """`make bench` writes the page's table. If this fails afterwards, copy the new figures into both READMEs."""
     measured, load = {}, None
-    for line in (ROOT / "docs/PERFORMANCE.md").read_text().splitlines():
+    for line in (ROOT / "docs/start/PERFORMANCE.md").read_text().splitlines():
         cells = [cell.strip() for cell in line.split("|")[1:-1]]
         if len(cells) == 5:
             load = cells[0] or load
@@ -93,25 +93,15 @@ def test_the_figures_of_the_readme_are_those_of_the_page_about_performance(readm
     ]
 
 
-def test_the_index_names_every_page_and_all_links_lead_somewhere():
-    def links(page):
-        prose = re.sub(r"(?ms)^```.*?^```", "", page.read_text())
-        return {page.parent / link for link in re.findall(r"\]\(([^):#]+)[)#]", prose)}
-
-    docs = ROOT / "docs"
-    assert {page.name for page in set(docs.glob("*.md")) - links(docs / "README.md")} == {"README.md", "TOUR.ko.md"}
-    assert [(page.name, link) for page in docs.rglob("*.md") for link in links(page) if not link.exists()] == []
-
-
 def test_the_commands_of_the_page_about_schemas(make_broker, tmp_path):
     broker = make_broker(settings={"martlet.registry.listeners": f"127.0.0.1:{reserve_port()}"}).start()
-    script = "".join(shell_blocks("docs/SCHEMAS.md"))
+    script = "".join(shell_blocks("docs/use/SCHEMAS.md"))
     done = run_script(f"export TMPDIR={tmp_path}\n{script}", cwd=checkout(tmp_path, broker))
     assert done.stdout.endswith('refused\n{"customer":"ann","cents":1250}\n'), done.stderr
 
 
 def test_the_commands_of_the_page_about_transactions(broker, tmp_path):
-    (script,) = shell_blocks("docs/TRANSACTIONS.md")
+    (script,) = shell_blocks("docs/use/TRANSACTIONS.md")
     done = run_script(script, cwd=checkout(tmp_path, broker))
     assert done.stdout == "1\n2\n3\n", done.stderr
 
@@ -119,7 +109,7 @@ def test_the_commands_of_the_page_about_transactions(broker, tmp_path):
 def test_the_commands_of_the_page_about_queues(make_broker, tmp_path):
     http = f"127.0.0.1:{reserve_port()}"
     broker = make_broker(settings={"martlet.http.listeners": http}).start()
-    script = "".join(shell_blocks("docs/QUEUES.md")).replace("localhost:9644", http)
+    script = "".join(shell_blocks("docs/use/QUEUES.md")).replace("localhost:9644", http)
     done = run_script(script, cwd=checkout(tmp_path, broker))
     assert (
         done.stdout.index("to ann\nto nobody\n")
@@ -129,8 +119,8 @@ def test_the_commands_of_the_page_about_queues(make_broker, tmp_path):
 
 
 def test_the_worker_of_the_page_about_queues(broker, tmp_path):
-    run_script(shell_blocks("docs/QUEUES.md")[0], cwd=checkout(tmp_path, broker))
-    [(_, source)] = code_blocks("docs/QUEUES.md", "## A worker")
+    run_script(shell_blocks("docs/use/QUEUES.md")[0], cwd=checkout(tmp_path, broker))
+    [(_, source)] = code_blocks("docs/use/QUEUES.md", "## A worker")
     with Program(sys.executable, "-c", source.replace("localhost:9092", broker.address)) as worker:
         worker.wait_for("^sent a mail to ann$")
         worker.wait_for("^sent a mail to bob$")
@@ -138,7 +128,7 @@ def test_the_worker_of_the_page_about_queues(broker, tmp_path):
 
 
 def test_the_commands_of_the_page_about_mirrors(broker, tmp_path):
-    (_, script), (_, printed) = code_blocks("docs/MIRRORS.md")
+    (_, script), (_, printed) = code_blocks("docs/operate/MIRRORS.md")
     script = script.replace("localhost:9192", f"localhost:{reserve_port()}").replace(".build/bin/martlet", str(BINARY))
     done = run_script(
         script, env=brokers.broker_environment() | {"MARTLET_BOOTSTRAP": broker.address, "TMPDIR": str(tmp_path)}

@@ -1,4 +1,4 @@
-"""The filters of docs/FILTERS.md in the commands and the HTTP API, newest-first searches, and binary numbers."""
+"""The filters of docs/use/FILTERS.md in the commands and the HTTP API, newest-first searches, and binary numbers."""
 
 import json
 import random
@@ -75,15 +75,15 @@ def parsed(records):
 
 def test_the_page_works_when_pasted(broker):
     define = f'martlet() {{ "{BINARY}" "$@" -b {broker.address}; }}\n'
-    output = run_script(define + "".join(shell_blocks("docs/FILTERS.md"))).stdout
+    output = run_script(define + "".join(shell_blocks("docs/use/FILTERS.md"))).stdout
     assert '"total": 740' in output and '"total": 120' not in output and output.endswith("42\n")
 
-    examples = (ROOT / "docs/FILTERS.md").read_text().split("## Examples")[1].split("\n## ")[0]
+    examples = (ROOT / "docs/use/FILTERS.md").read_text().split("## Examples")[1].split("\n## ")[0]
     for example in re.findall(r"\| `(.*)` \|", examples):
         done = consume(broker, "sales", "--filter", example)
         assert done.stdout and not done.stderr, example
 
-    for language, text in code_blocks("docs/FILTERS.md"):
+    for language, text in code_blocks("docs/use/FILTERS.md"):
         if language == "console":
             command, expected = text.removeprefix("$ martlet ").split("\n", 1)
             assert martlet(*shlex.split(command), broker=broker).stderr.startswith(expected)

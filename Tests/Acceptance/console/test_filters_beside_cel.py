@@ -1,4 +1,4 @@
-"""Random filters have the results of a real CEL, except for the differences that docs/FILTERS.md lists."""
+"""Random filters have the results of a real CEL, except for the differences that docs/use/FILTERS.md lists."""
 
 import json
 import random
@@ -26,7 +26,7 @@ def api(tmp_path):
 
 
 def test_the_page_lists_the_differences_that_are_accepted():
-    section = (ROOT / "docs/FILTERS.md").read_text().split("## Differences from CEL")[1].split("\n## ")[0]
+    section = (ROOT / "docs/use/FILTERS.md").read_text().split("## Differences from CEL")[1].split("\n## ")[0]
     assert re.findall(r"^\* \*\*(.*?)\.\*\*", section, re.MULTILINE) == [each.value for each in Difference]
 
 

@@ -90,7 +90,7 @@ def filled(api, topic, count, partitions=1, size=0):
 
 @nightly
 def test_the_examples_of_the_guide_work(alone):
-    script = "".join(re.findall(r"```sh\n(.*?)```", (ROOT / "docs/HTTP-API.md").read_text(), re.S))
+    script = "".join(re.findall(r"```sh\n(.*?)```", (ROOT / "docs/use/HTTP-API.md").read_text(), re.S))
     output = subprocess.check_output(
         ["bash", "-ec", "export no_proxy='*'\n" + script.replace("http://localhost:9644", alone.url)], text=True
     )

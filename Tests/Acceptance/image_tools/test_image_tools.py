@@ -65,7 +65,7 @@ def offset(broker):
 
 
 def test_the_commands_of_the_page(tools, broker):
-    (script,) = shell_blocks("docs/KAFKA-TOOLS.md")
+    (script,) = shell_blocks("docs/start/KAFKA-TOOLS.md")
     environment = os.environ | {"PATH": f"{tools.folder}:{os.environ['PATH']}"}
     command = ["bash", "-ec", script.replace("localhost:9092", broker.address)]
     output = subprocess.check_output(command, env=environment, text=True, timeout=60)

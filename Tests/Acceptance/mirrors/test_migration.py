@@ -1,4 +1,4 @@
-"""The move of docs/MIGRATION.md: an Apache Kafka with running clients goes to Martlet, and back."""
+"""The move of docs/start/MIGRATION.md: an Apache Kafka with running clients goes to Martlet, and back."""
 
 import contextlib
 import itertools

@@ -1,4 +1,4 @@
-"""The move of docs/MIGRATION.md from an Apache Kafka with Kerberos and ACLs, whose clients change nothing."""
+"""The move of docs/start/MIGRATION.md from an Apache Kafka with Kerberos and ACLs, whose clients change nothing."""
 
 import os
 
@@ -72,7 +72,7 @@ def test_unchanged_clients_go_on_at_martlet(tmp_path):
             }
             return pages.run_script(block, cwd=tmp_path, env=os.environ | variables).stdout
 
-        import_block, switch_block = pages.shell_blocks("docs/MIGRATION.md", HEADING)
+        import_block, switch_block = pages.shell_blocks("docs/start/MIGRATION.md", HEADING)
         with kafka, target:
             at_kafka("topic", "create", "orders", "--partitions", "1")
             at_kafka("acl", "grant", "shop-service", "writer", "orders")

@@ -9,7 +9,7 @@ from testkit.paths import ROOT
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
-RULES = ROOT / "docs/prometheus/alerts.yml"
+RULES = ROOT / "docs/operate/prometheus/alerts.yml"
 GROUP = 'consumergroup="billing"'
 PARTITION = f'{GROUP},topic="orders",partition="0"'
 MEMBERS = f"kafka_consumergroup_members{{{GROUP}}}"

@@ -96,7 +96,7 @@ def commit_something(broker):
 
 def check_dashboard(prometheus):
     """Every query of the dashboard is one that Prometheus understands, and but for errors finds something."""
-    dashboard = json.loads((ROOT / "docs/grafana/martlet.json").read_text())
+    dashboard = json.loads((ROOT / "docs/operate/grafana/martlet.json").read_text())
     queries = [
         target["expr"]
         .replace("$__rate_interval", "1m")
@@ -113,12 +113,12 @@ def check_dashboard(prometheus):
 
 
 def test_alerts_are_rules_that_prometheus_takes():
-    rules = ROOT / "docs/prometheus/alerts.yml"
+    rules = ROOT / "docs/operate/prometheus/alerts.yml"
     checked = subprocess.run(["promtool", "check", "rules", str(rules)], capture_output=True, text=True)
     assert checked.returncode == 0, checked.stdout + checked.stderr
     text = rules.read_text()
     assert text.count("        for: ") == text.count("- alert: ")
-    shown = re.findall(r"^\| (\w+) \| `(.+)` \| (\w+) \|", (ROOT / "docs/OBSERVABILITY.md").read_text(), re.M)
+    shown = re.findall(r"^\| (\w+) \| `(.+)` \| (\w+) \|", (ROOT / "docs/operate/OBSERVABILITY.md").read_text(), re.M)
     written = re.findall(r"- alert: (\w+)\n +expr: '(.+)'\n +for: (\w+)", text)
     assert shown == written and shown
 

@@ -1,4 +1,7 @@
-"""The rules for topics (docs/TOPIC-RULES.md), as clients meet them. TopicPolicyTests.swift has the single decisions."""
+"""The rules for topics (docs/operate/TOPIC-RULES.md), as clients meet them.
+
+TopicPolicyTests.swift has the single decisions.
+"""
 
 import pytest
 from confluent_kafka import KafkaError, KafkaException
@@ -84,9 +87,9 @@ def test_each_request_gets_the_rule_in_words(make_broker):
 
 def test_the_commands_of_the_page_work(broker, tmp_path):
     folder = pages.checkout(tmp_path / "checkout", broker)
-    script = 'PATH="$PWD/.build/bin:$PATH"\n' + "\n".join(pages.shell_blocks("docs/TOPIC-RULES.md"))
+    script = 'PATH="$PWD/.build/bin:$PATH"\n' + "\n".join(pages.shell_blocks("docs/operate/TOPIC-RULES.md"))
     pages.run_script(script, cwd=folder)
-    (shown,) = [text for language, text in pages.code_blocks("docs/TOPIC-RULES.md") if language == "text"]
+    (shown,) = [text for language, text in pages.code_blocks("docs/operate/TOPIC-RULES.md") if language == "text"]
     command, *lines = shown.splitlines()
     refused = run(broker, *command.split()[2:], status=1)
     assert " ".join(lines) in " ".join(refused.stderr.split())

@@ -20,7 +20,7 @@ from testkit.waiting import wait_for_value, wait_until
 
 pytestmark = pytest.mark.martlet
 
-PAGE = "docs/OBJECT-STORAGE.md"
+PAGE = "docs/operate/CONTINUOUS-BACKUP.md"
 
 
 @pytest.fixture

@@ -533,7 +533,7 @@ def test_segments_stay_until_the_disk_has_their_pointer(tmp_path):
 
 
 def test_the_page_leads_to_records_from_the_bucket(tmp_path):
-    script = "\n".join(shell_blocks("docs/TIERED-STORAGE.md", "## Try it")).replace("9092", str(reserve_port()))
+    script = "\n".join(shell_blocks("docs/operate/TIERED-STORAGE.md", "## Try it")).replace("9092", str(reserve_port()))
     printed = run_script_with_servers(script, tmp_path)
     assert "local start" in printed
     assert printed.count("click 1\nclick 2\n") == 1

@@ -1,4 +1,4 @@
-"""Logins by Kerberos (docs/KERBEROS.md), against a real KDC."""
+"""Logins by Kerberos (docs/operate/KERBEROS.md), against a real KDC."""
 
 import asyncio
 import os

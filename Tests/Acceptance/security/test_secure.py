@@ -104,7 +104,7 @@ def test_the_way_back_for_a_deleted_administrator(tmp_path, way):
     broker = Secured(tmp_path)
     (tmp_path / "secured").symlink_to(broker.data)
     ports = dict(zip(("9092", "9093"), re.findall(r"port (\d+)", broker.secure)))
-    page = re.sub("909[23]", lambda port: ports[port[0]], (ROOT / "docs/security/LOCKED-OUT.md").read_text())
+    page = re.sub("909[23]", lambda port: ports[port[0]], (ROOT / "docs/operate/security/LOCKED-OUT.md").read_text())
     blocks = {
         section.split("\n")[0]: [
             f"cd {tmp_path}\n{block}" for block in re.findall(r"```sh\n(.*?)```", section, re.DOTALL)

@@ -1,4 +1,4 @@
-"""Security between brokers, and docs/security/TURNING-ON.md."""
+"""Security between brokers, and docs/operate/security/TURNING-ON.md."""
 
 import contextlib
 import json

@@ -1,4 +1,4 @@
-"""The commands of docs/BACKUP.md, and the offline recovery of a cluster."""
+"""The commands of docs/operate/BACKUP.md, and the offline recovery of a cluster."""
 
 import os
 import re
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.martlet
 
 def blocks(heading):
     """The commands in a section of the page, by blocks."""
-    return shell_blocks("docs/BACKUP.md", f"\n## {heading}\n")
+    return shell_blocks("docs/operate/BACKUP.md", f"\n## {heading}\n")
 
 
 class Machine:

@@ -38,8 +38,8 @@ def broker(request, make_broker):
 class Worker:
     """A process of Connect, which is started again when its task has died of a race in Java's producer.
 
-    The producer of 4.3.1 may send a commit before the transaction's first record (docs/TRANSACTIONS.md). Apache Kafka
-    refuses that too, and the records that are still unsent fail with the error of the commit.
+    The producer of 4.3.1 may send a commit before the transaction's first record (docs/use/TRANSACTIONS.md). Apache
+    Kafka refuses that too, and the records that are still unsent fail with the error of the commit.
     """
 
     def __init__(self, tools, task, *command):

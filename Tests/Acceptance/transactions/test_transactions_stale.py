@@ -80,7 +80,7 @@ def test_version_1_refuses_a_late_request_on_an_older_connection(broker, late):
     "late, committed", [("produce", ["late", "third"]), ("abort", ["third"]), ("abort-marker", ["third"])]
 )
 def test_with_version_1_a_new_connection_still_acts_on_the_next_transaction(broker, late, committed):
-    """docs/TRANSACTIONS.md names this: nothing tells such a request from one of the producer."""
+    """docs/use/TRANSACTIONS.md names this: nothing tells such a request from one of the producer."""
     producer = Producer(broker)
     request, _ = delay(producer, broker, late)
     producer.peer = Peer(broker)

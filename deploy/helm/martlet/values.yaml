@@ -1,4 +1,4 @@
-# docs/KUBERNETES.md has examples.
+# docs/operate/KUBERNETES.md has examples.
 
 image:
   # Required: where your nodes can pull the image.
@@ -13,11 +13,11 @@ imagePullSecrets: []
 # The number of brokers. A lower number is refused until the brokers that would go are drained.
 replicas: 3
 
-# Settings of all brokers, as in docs/CONFIGURATION.md. From three brokers on, default.replication.factor is 3 and
+# Settings of all brokers, as in docs/operate/CONFIGURATION.md. From three brokers on, default.replication.factor is 3 and
 # min.insync.replicas is 2, unless they are set here. Put numbers of more than 15 digits in quotes.
 config: {}
 
-# A job gives these to `martlet apply` after each installation and upgrade. docs/APPLY.md describes the entries.
+# A job gives these to `martlet apply` after each installation and upgrade. docs/operate/APPLY.md describes the entries.
 declarations:
   topics: []
   # Each user has a name and a passwordSecret, which is the name and the key of a secret.
@@ -154,7 +154,7 @@ serviceMonitor:
   enabled: false
   labels: {}
 
-# The alerts of docs/OBSERVABILITY.md, for the brokers of this release. They need the serviceMonitor.
+# The alerts of docs/operate/OBSERVABILITY.md, for the brokers of this release. They need the serviceMonitor.
 prometheusRule:
   enabled: false
   labels: {}

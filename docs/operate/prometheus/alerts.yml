@@ -1,1 +1,1 @@
-../../deploy/helm/martlet/files/alerts.yml
+../../../deploy/helm/martlet/files/alerts.yml

@@ -27,7 +27,7 @@ extension CheckList {
             diagnosis.find(
                 .warning, "acl.unenforced", "the source has ACLs, and this cluster has no authorizer",
                 why: "They are mirrored, but everybody may do everything until there is one.",
-                fix: "put this into the brokers' settings file, and restart them (docs/SECURITY.md):"
+                fix: "put this into the brokers' settings file, and restart them (docs/operate/SECURITY.md):"
                     + lines([
                         "authorizer.class.name=\(BrokerKeys.standardAuthorizer)",
                         "super.users=\(admins.isEmpty ? "User:admin" : admins)",
@@ -121,7 +121,7 @@ extension CheckList {
                 .warning, "login.gssapi", "the source takes logins by Kerberos (GSSAPI), and this cluster does not",
                 why: "Those clients would be refused here.",
                 fix:
-                    "give these brokers a listener with GSSAPI, a keytab and the source's sasl.kerberos.* (docs/KERBEROS.md)"
+                    "give these brokers a listener with GSSAPI, a keytab and the source's sasl.kerberos.* (docs/operate/KERBEROS.md)"
             )
         }
         let keys = ["sasl.kerberos.service.name", BrokerSetting.saslKerberosPrincipalToLocalRules.name]

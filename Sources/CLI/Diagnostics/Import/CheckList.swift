@@ -178,7 +178,7 @@ package struct CheckList {
                 .warning, "group.share", "the positions of share groups are not mirrored",
                 why: "Brokers do not tell which records after a group's start offset are accepted.",
                 fix:
-                    "when their workers have stopped at the source, copy their start offsets and settings (docs/QUEUES.md):"
+                    "when their workers have stopped at the source, copy their start offsets and settings (docs/use/QUEUES.md):"
                     + lines(share))
         }
         // Brokers before Kafka 2.6 do not list the state.

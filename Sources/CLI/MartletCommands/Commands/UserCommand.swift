@@ -109,7 +109,7 @@ struct UserDeleteCommand: ParsableCommand {
         try confirmation.requireConfirmation(
             warning: """
                 \(user.printable) is the user that you log in as. If there is no other administrator, nobody can add a user \
-                afterwards (docs/security/LOCKED-OUT.md has the way back)
+                afterwards (docs/operate/security/LOCKED-OUT.md has the way back)
                 """)
     }
 

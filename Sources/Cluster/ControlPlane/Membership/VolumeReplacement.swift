@@ -25,7 +25,7 @@ final class VolumeReplacement {
     static let waiting = """
         this broker's log directories are new, and it waits for partitions that no running broker leads. Start their other \
         replicas, or mount the old directories; martlet.log.dirs.accept.lost=true gives up the records that only they had \
-        (docs/CLUSTER.md)
+        (docs/operate/CLUSTER.md)
         """
     private static let checkInterval = Interval.milliseconds(200)
     /// In checks. The first report leaves the other brokers time to respond.

@@ -11,7 +11,7 @@ enum TopicChange {
     case deletion
 }
 
-/// The operator's rules for topics: the settings `martlet.topic.policy.*`. docs/TOPIC-RULES.md describes them.
+/// The operator's rules for topics: the settings `martlet.topic.policy.*`. docs/operate/TOPIC-RULES.md describes them.
 struct TopicPolicy: Sendable {
     private let names: NamePattern?
     private let undeletable: NamePattern?

@@ -67,7 +67,7 @@ enum UnsupportedFeature: Sendable, Equatable {
         case .handshake(.plaintext): "set security.protocol=SSL or SASL_SSL at the client"
         case .handshake(.certificate): "check the client's certificate against the listener's trust store"
         case .handshake(.other): "check that the client trusts the broker's certificate, and has TLS 1.2 or 1.3"
-        case .api: "see docs/FEATURES.md for what is served"
+        case .api: "see docs/start/FEATURES.md for what is served"
         case .address:
             "clients go on at the address in advertised.listeners: "
                 + "give each network a listener with an address that works there"

@@ -4,10 +4,10 @@ import Testing
 
 @testable import MartletConfiguration
 
-/// docs/CONFIGURATION.md is generated from the tables of keys. After a change of a key, run this test with
+/// docs/operate/CONFIGURATION.md is generated from the tables of keys. After a change of a key, run this test with
 /// MARTLET_WRITE_DOCS=1.
 @Suite struct ReferenceTests {
-    private static let file = packageFolder.appendingPathComponent("docs/CONFIGURATION.md")
+    private static let file = packageFolder.appendingPathComponent("docs/operate/CONFIGURATION.md")
 
     @Test func theReferenceSaysWhatTheTablesSay() throws {
         let text = ReferenceTests.reference()

@@ -342,7 +342,7 @@ import Testing
             Thread.sleep(forTimeInterval: 0.1)
         }
         let names = try TestHTTPResponse(port: broker.http, "/metrics").names
-        let files = ["docs/grafana/martlet.json", "docs/prometheus/alerts.yml"]
+        let files = ["docs/operate/grafana/martlet.json", "docs/operate/prometheus/alerts.yml"]
         let text = try files.map { try String(contentsOf: packageFolder.appending(path: $0), encoding: .utf8) }.joined()
         let queried = Set(text.matches(of: /\b(?:kafka|martlet|process)_[a-z0-9_]+/).map { String($0.output) })
         #expect(queried.count > 20)

@@ -51,7 +51,7 @@ extension Diagnosis {
         case .unserved:
             return
                 "add what it needs, or check the spelling of that; remove it \(place) only if the broker may run without this protection"
-        case .unsuitable: return "correct it \(place); docs/CONFIGURATION.md lists all settings"
+        case .unsuitable: return "correct it \(place); docs/operate/CONFIGURATION.md lists all settings"
         case .unknownKey: break
         }
         return problem.suggestion.map { "change it to \($0) \(place)" } ?? "remove it \(place)"

@@ -13,7 +13,7 @@ extension Diagnosis {
         if let problem = facts.rulesProblem {
             find(
                 .error, "kerberos.rules", "sasl.kerberos.principal.to.local.rules: \(problem)",
-                why: "The broker does not start.", fix: "correct the rule: docs/KERBEROS.md has the syntax")
+                why: "The broker does not start.", fix: "correct the rule: docs/operate/KERBEROS.md has the syntax")
         }
         examineName(facts)
         let keytab = facts.keytab ?? "the default keytab"

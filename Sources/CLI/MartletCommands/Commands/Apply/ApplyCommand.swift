@@ -7,7 +7,7 @@ struct ApplyCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "apply", abstract: "Create and change the topics, users, ACLs and quotas that a file declares",
             discussion: """
-                The file is YAML or JSON; docs/APPLY.md has its format. The command prints a plan, lets the brokers \
+                The file is YAML or JSON; docs/operate/APPLY.md has its format. The command prints a plan, lets the brokers \
                 validate it, and carries it out. A second run changes nothing. Only what the file marks with \
                 'state: absent' is deleted. That, a shorter retention, compaction, more partitions and unclean \
                 elections each need --allow. If any change is not allowed, none is made.

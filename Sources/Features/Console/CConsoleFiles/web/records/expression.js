@@ -1,4 +1,4 @@
-// The field for an expression of the filter language (docs/FILTERS.md), its examples and its errors.
+// The field for an expression of the filter language (docs/use/FILTERS.md), its examples and its errors.
 import { h, fill } from "../dom.js";
 import * as format from "../format.js";
 import { input } from "../forms.js";
