@@ -369,7 +369,8 @@ def git(place, *arguments):
 
 
 def copy_build_files(place):
-    for name in ["Makefile", ".gitignore", ".gitattributes", "packaging/version", "Sources/System/CProgram/README.md"]:
+    makefiles = ["Makefile", "Tools/tools.mk", "packaging/packaging.mk"]
+    for name in [*makefiles, ".gitignore", ".gitattributes", "packaging/version", "Sources/System/CProgram/README.md"]:
         (place / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, place / name)
 
