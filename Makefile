@@ -19,6 +19,7 @@ help: ## Show this list
 	@echo 'LISTEN=$(LISTEN), DATA=$(DATA) and HTTP=$(HTTP) are where "run" listens, keeps its data and serves its'
 	@echo 'metrics (HTTP= for none); REGISTRY=$(REGISTRY) is where it serves schemas (REGISTRY= for nowhere).'
 	@echo "PARTS selects some parts of a tier of tests: make nightly PARTS='kills fuzzers'"
+	@echo "An interrupted run keeps what has passed with: make nightly PARTS=--continue"
 	@echo "PYTEST_FLAGS go to pytest: make test-acceptance PYTEST_FLAGS='-k kill9'"
 
 # ---- Running ----
@@ -157,6 +158,9 @@ TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTL
 PYTEST = $(TEST_ENVIRONMENT) $(PYTHON) -m pytest -rs
 RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
 
+# Gives the second argument if PARTS selects the part in the first one. PARTS may also have options of the runner.
+for_part = $(if $(filter $(1),$(or $(filter-out --%,$(PARTS)),$(1))),$(2))
+
 test: test-tools ## Install what is missing, then lint and run the quick tests, with real clients (minutes)
 	$(RUN_TIER) quick $(PARTS)
 
@@ -165,8 +169,7 @@ test-gate: test-tools java-packages download-seaweedfs .build/examples/messaging
 
 nightly: ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (hours)
 nightly: test-tools java-packages client-tools console-tools container-tools all-examples download-opensearch download-seaweedfs \
-		$(if $(filter containers,$(or $(PARTS),containers)),rehearsal-tools) $(if $(filter arm64,$(or $(PARTS),arm64)),arm64-tools) \
-		$(if $(filter acceptance,$(or $(PARTS),acceptance)),build-earlier)
+		$(call for_part,containers,rehearsal-tools) $(call for_part,arm64,arm64-tools) $(call for_part,acceptance,build-earlier)
 	$(RUN_TIER) nightly $(PARTS)
 
 # ---- Single kinds of tests ----

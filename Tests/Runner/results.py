@@ -23,6 +23,8 @@ class Result:
     seconds: float = 0
     # Why the test has failed or was skipped.
     reason: str = ""
+    # Whether it is from before an interruption of the run.
+    is_kept: bool = False
 
 
 def count(results, outcome):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs a tier of tests: `make test`, `make test-gate` and `make nightly` call this.
 
-    run.py [--skip-build] quick|gate|nightly [PART...]
+    run.py [--skip-build | --continue] quick|gate|nightly [PART...]
 
 It shows progress, goes on after a failed test, and ends with the skipped tests, a table of the parts, and the line
 `N passed, N failed, N skipped`. The logs and each test's duration are left in .build/test-results/TIER.
@@ -9,17 +9,18 @@ It shows progress, goes on after a failed test, and ends with the skipped tests,
 
 import argparse
 import dataclasses
+import fcntl
 import itertools
 import os
 import re
 import shlex
-import shutil
 import signal
 import sys
 import textwrap
 import time
 
 import tiers
+from journal import CannotContinue, Checkout, Journal
 from results import Outcome, Result, count, summary
 from steps import ROOT
 
@@ -37,7 +38,11 @@ PROVIDED_BY_MAKE = [
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--skip-build", action="store_true", help="use what was built before")
+    modes = parser.add_mutually_exclusive_group()
+    modes.add_argument("--skip-build", action="store_true", help="use what was built before")
+    modes.add_argument(
+        "--continue", dest="continues", action="store_true", help="keep what has passed in the interrupted last run"
+    )
     parser.add_argument("tier", choices=tiers.TIERS)
     parser.add_argument("parts", nargs="*", metavar="PART")
     options = parser.parse_intermixed_args()
@@ -47,52 +52,87 @@ def main():
             f"make {tier.target} has no part {min(unknown)}; its parts are: "
             f"{' '.join(part.name for part in tier.parts)}"
         )
-    seed = os.environ["MARTLET_SEED"] = os.environ.get("MARTLET_SEED") or str(tier.seed())
-    if not re.fullmatch(r"[0-9]{1,9}", seed):
+    seed = os.environ.get("MARTLET_SEED")
+    if seed and not re.fullmatch(r"[0-9]{1,9}", seed):
         sys.exit(f"MARTLET_SEED is {seed}; it has to be a number of at most 9 digits")
     sys.stdout.reconfigure(line_buffering=True, errors="replace")
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda number, _: sys.exit(128 + number))
     parts = tier.select(options.parts)
     builds = [] if options.skip_build else tiers.builds_of(parts)
-    sys.exit(TierRun(tier, ROOT / ".build/test-results" / options.tier).run(parts, builds))
+    folder = ROOT / ".build/test-results" / options.tier
+    with lock(folder):
+        journal = open_journal(folder, tier, options, seed)
+        os.environ["MARTLET_SEED"] = journal.seed
+        sys.exit(TierRun(tier, journal).run(parts, builds))
+
+
+def lock(folder):
+    """Returns a file. Until it is closed, no other run can use the folder."""
+    folder.parent.mkdir(parents=True, exist_ok=True)
+    file = open(folder.with_suffix(".lock"), "w")
+    try:
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        sys.exit(f"Another run is still writing to {folder}.")
+    return file
+
+
+def open_journal(folder, tier, options, seed):
+    parts = [part.name for part in tier.select(options.parts)]
+    if options.continues:
+        try:
+            return Journal.reopen(folder, Checkout(ROOT), parts, seed)
+        except CannotContinue as error:
+            sys.exit(f"The last run of make {tier.target} cannot be continued: {error}.")
+    journal = Journal.begin(folder, Checkout(ROOT), parts, seed or str(tier.seed()))
+    if options.skip_build:
+        journal.close("it has not built what it tested")
+    return journal
 
 
 class TierRun:
     """Runs the parts of a tier one after the other, and their builds beside them."""
 
-    def __init__(self, tier, folder):
+    def __init__(self, tier, journal):
         self.tier = tier
-        self.folder = folder
+        self.journal = journal
+        self.folder = journal.path.parent
         # Every part that has started, in that order. The builds are one of them.
         self.runs = []
 
     def run(self, parts, builds):
         """Returns the exit status: 0 if no test has failed. Each step of `builds` has the name of its make target."""
-        shutil.rmtree(self.folder, ignore_errors=True)
-        self.folder.mkdir(parents=True)
         print(f"MARTLET_SEED={os.environ['MARTLET_SEED']}; the logs are in {self.folder}")
         try:
-            building = self.start(tiers.Part(tiers.BUILD, lambda: builds)) if builds else None
+            building = self.start(tiers.Part(tiers.BUILD, lambda: builds), journal=None) if builds else None
             for part in parts:
                 if not self.run_part(part, building):
                     break
             else:
                 for run in self.runs:
                     self.wait_for(run)
+            self.journal.close("it has ended")
         finally:
             for run in self.runs:
                 run.interrupt()
-        return report(self.tier, self.table())
+            self.journal.check_sources()
+            if not self.journal.closing_reason:
+                print("To continue this run, repeat its command with --continue in PARTS.")
+        return report(self.tier, self.table(), self.journal.failed_names)
 
     def run_part(self, part, building):
         """Waits for the part's builds, and runs it. Returns whether the tier goes on."""
+        journal = self.journal
         if building:
             self.wait_for(building, only=None if part.needs_quiet_machine else part.builds)
             if building.has_failed and not self.tier.goes_on_after_failed_build:
                 print("The other parts do not run after a failed build.")
                 return False
-        run = self.start(part)
+            if any(result.name in part.builds and result.outcome == Outcome.FAILED for result in building.results):
+                # The part tests an older program, so its results say nothing about this commit.
+                journal = None
+        run = self.start(part, journal)
         if part.is_background:
             return True
         self.wait_for(run)
@@ -101,9 +141,9 @@ class TierRun:
             return False
         return True
 
-    def start(self, part):
+    def start(self, part, journal):
         print(f"== {time.strftime('%X')} {part.name}")
-        run = PartRun(part, self.folder)
+        run = PartRun(part, self.folder, journal)
         self.runs.append(run)
         run.advance()
         return run
@@ -118,6 +158,7 @@ class TierRun:
             if run.running and time.monotonic() - shown > PROGRESS_SECONDS:
                 shown = time.monotonic()
                 print(f"   {run.progress()}")
+                self.journal.check_sources()
         run.seconds_awaited += time.monotonic() - started
         write_durations(self.folder / "durations.tsv", self.table())
 
@@ -127,10 +168,11 @@ class TierRun:
 
 
 class PartRun:
-    """The steps of one part, while they run."""
+    """The steps of one part, while they run. Without a journal, no result is kept."""
 
-    def __init__(self, part, folder):
+    def __init__(self, part, folder, journal):
         self.part = part
+        self.journal = journal
         self.folder = folder
         self.started = time.monotonic()
         self.seconds_awaited = 0
@@ -144,6 +186,18 @@ class PartRun:
         except tiers.NotBuilt as error:
             print(f"FAILED {part.name}: {error}")
             self.results.append(Result(part.name, Outcome.FAILED, 0, str(error)))
+        if journal:
+            self.keep_passed_steps()
+
+    def keep_passed_steps(self):
+        passed = [step for step in self.waiting if self.journal.has_passed(step)]
+        if passed != self.waiting:
+            passed = [step for step in passed if not step.is_preparation]
+        for step in passed:
+            self.waiting.remove(step)
+            self.results += self.journal.steps[step.name]
+        if passed:
+            print(f"   {self.part.name}: kept {summary(self.results)}")
 
     @property
     def has_failed(self):
@@ -154,9 +208,12 @@ class PartRun:
         ended = [step for step in self.running if step.has_ended()]
         for step in ended:
             self.running.remove(step)
-            self.results += finish(step)
+            results = finish(step)
+            self.results += results
+            if self.journal:
+                self.journal.record(step, results)
         while self.waiting and len(self.running) < self.part.width:
-            self.waiting[0].start(self.folder)
+            self.waiting[0].start(self.folder, self.journal)
             self.running.append(self.waiting.pop(0))
         if ended and not self.running:
             print(f"   {self.part.name}: {summary(self.results)} in {clock(time.monotonic() - self.started)}")
@@ -204,15 +261,32 @@ def write_durations(path, finished):
     )
 
 
-def report(tier, finished):
+def print_table(finished):
+    everything = [result for _, results, _ in finished for result in results]
+    has_kept = any(result.is_kept for result in everything)
+
+    def print_row(name, cells, kept):
+        shown = [*cells, kept] if has_kept else cells
+        print(f"{name:<20}" + "".join(f"{cell:>8}" for cell in shown))
+
+    print()
+    print_row("part", [*Outcome, "time"], "kept")
+    for name, results, seconds in [*finished, ("all", everything, sum(seconds for *_, seconds in finished))]:
+        counts = [count(results, outcome) for outcome in Outcome]
+        print_row(name, [*counts, clock(seconds)], sum(result.is_kept for result in results))
+    if has_kept:
+        print("The kept results are from before an interruption. They are in the counts, but not in the times.")
+    print()
+
+
+def report(tier, finished, earlier_failures):
     everything = [result for _, results, _ in finished for result in results]
     skipped = sorted((result.reason, result.name) for result in everything if result.outcome == Outcome.SKIPPED)
     for reason, group in itertools.groupby(skipped, key=lambda row: row[0]):
         print(f"SKIPPED: {reason}", *dict.fromkeys(f"    {name}" for _, name in group), sep="\n")
-    print(f"\n{'part':<20}{'passed':>8}{'failed':>8}{'skipped':>8}{'time':>8}")
-    for name, results, seconds in [*finished, ("all", everything, sum(seconds for *_, seconds in finished))]:
-        print(f"{name:<20}{''.join(f'{count(results, outcome):>8}' for outcome in Outcome)}{clock(seconds):>8}")
-    print()
+    print_table(finished)
+    for name in sorted(earlier_failures):
+        print(f"FAILED BEFORE THE INTERRUPTION {name}")
     for name, results, _ in finished:
         if failures := [result.name for result in results if result.outcome == Outcome.FAILED]:
             selection = "" if name == tiers.BUILD else f" PARTS={name}"

@@ -1,11 +1,13 @@
 """The processes that a tier runs. Each writes to a log of its own, and is judged by its exit status and its report."""
 
 import contextlib
+import json
 import os
 import re
 import shlex
 import signal
 import subprocess
+import sys
 import time
 from pathlib import Path
 
@@ -14,6 +16,13 @@ from results import Outcome, Result, SwiftEvents, count, read_junit
 ROOT = Path(__file__).resolve().parents[2]
 # The exit status by which a command says that it cannot run here, as in Automake. Its last line is the reason.
 SKIP_STATUS = 77
+# Runs its arguments, and reports a missing program as any other failure. Its input is a pipe from the runner, which
+# ends if the runner is killed. It then kills the step's processes, which would otherwise disturb the next run.
+LAUNCHER = """
+exec 3<&0 </dev/null
+( (read -r _ <&3; kill -KILL 0) & )
+exec "$@" 3<&-
+"""
 
 
 def usable_processors():
@@ -40,28 +49,33 @@ class Command:
     """A process that counts as one test.
 
     `variables` are added to the environment; the value None removes one. After `timeout` seconds the process is killed,
-    and fails.
+    and fails. A step that `is_preparation` makes files for the later steps of its part, so it is repeated with them.
     """
 
-    def __init__(self, name, *command, timeout=3600, has_idle_priority=False, **variables):
+    def __init__(self, name, *command, timeout=3600, has_idle_priority=False, is_preparation=False, **variables):
         self.name = name
         self.command = [*map(str, command)]
         self.timeout = timeout
         self.has_idle_priority = has_idle_priority
+        self.is_preparation = is_preparation
         self.variables = variables
-        self.log = self.process = self.started = None
+        self.log = self.journal = self.process = self.started = None
 
-    def start(self, folder):
+    def start(self, folder, journal):
+        """`journal` is None if the results must not be kept."""
+        self.journal = journal
         self.log = folder / f"{self.name}.log"
+        if self.log.exists():
+            attempts = len(list(folder.glob(f"{self.log.name}*")))
+            self.log.rename(f"{self.log}.{attempts}")
         environment = {name: value for name, value in (os.environ | self.variables).items() if value is not None}
         self.started = time.monotonic()
         with open(self.log, "w") as log:
-            # A shell reports a missing program as any other failure.
             self.process = subprocess.Popen(
-                ["sh", "-c", 'exec "$@"', "sh", *self.command, *self.report_options()],
+                ["sh", "-c", LAUNCHER, "sh", *self.command, *self.report_options()],
                 cwd=ROOT,
                 env=environment,
-                stdin=subprocess.DEVNULL,
+                stdin=subprocess.PIPE,
                 stdout=log,
                 stderr=subprocess.STDOUT,
                 process_group=0,
@@ -80,6 +94,7 @@ class Command:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
+        self.process.stdin.close()
 
     def interrupt(self):
         """Gives the process some seconds to clean up, as after Ctrl-C."""
@@ -185,7 +200,7 @@ class Pytest(Command):
     def __init__(self, name, paths, markers, workers=PROCESSORS, **variables):
         super().__init__(
             name,
-            ".venv/bin/python",
+            os.path.relpath(sys.executable, ROOT),
             "-m",
             "pytest",
             "-n",
@@ -203,7 +218,20 @@ class Pytest(Command):
 
     def report_options(self):
         self.report.unlink(missing_ok=True)
-        return ["-o", "console_output_style=count", "-v", f"--junitxml={self.report}"]
+        return ["-o", "console_output_style=count", "-v", f"--junitxml={self.report}", *self.journal_options()]
+
+    def journal_options(self):
+        if not self.journal:
+            return []
+        passed = self.log.with_suffix(".passed-before.json")
+        passed.write_text(json.dumps([result.name for result in self.journal.passed_tests(self)]))
+        return [
+            "-p",
+            "Runner.journal_plugin",
+            f"--journal={self.journal.path}",
+            f"--journal-step={self.name}",
+            f"--passed-before={passed}",
+        ]
 
     def progress(self):
         done = re.findall(r"^\[gw\d+\] \[ *(\d+)/(\d+)\] (\w+)", self.log.read_text(errors="replace"), re.MULTILINE)
@@ -218,4 +246,7 @@ class Pytest(Command):
 
     def read_report(self):
         results = read_junit(self.report)
+        if self.journal and self.report.exists():
+            repeated = {result.name for result in results}
+            results += [result for result in self.journal.passed_tests(self) if result.name not in repeated]
         return results, "" if results else "No test has run: is the selected one in another tier?"

@@ -10,6 +10,7 @@ import pytest
 
 import run
 import tiers
+from journal import Checkout, Journal
 from results import Outcome, SwiftEvents
 from steps import ROOT, Command, Pytest, SwiftTests
 from tiers import Part, Tier
@@ -22,10 +23,13 @@ def run_parts(tmp_path, capsys, monkeypatch):
     monkeypatch.delenv("PYTEST_FLAGS", raising=False)
     # Else the inner pytest removes the temporary folders of earlier runs, which takes minutes after the nightly tier.
     monkeypatch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path))
+    monkeypatch.setenv("PYTEST_ADDOPTS", "--disable-plugin-autoload -p xdist")
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "Tests"))
 
     def run_parts(*parts, builds=(), **options):
         tier = Tier("nightly", int, list(parts), **options)
-        status = run.TierRun(tier, tmp_path / "results").run(parts, builds)
+        journal = Journal.begin(tmp_path / "results", Checkout(tmp_path), parts=[], seed="7")
+        status = run.TierRun(tier, journal).run(parts, builds)
         return status, capsys.readouterr().out.splitlines()
 
     return run_parts

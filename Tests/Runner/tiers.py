@@ -186,7 +186,7 @@ def nightly_acceptance(name):
 
 
 def containers():
-    yield Command("dist", "make", "--no-print-directory", "dist", "image", "ENGINE=podman")
+    yield Command("dist", "make", "--no-print-directory", "dist", "image", "ENGINE=podman", is_preparation=True)
     yield Pytest("containers", ["Tests/Packaging"], "nightly", **WITH_RELEASE)
 
 
