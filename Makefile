@@ -164,7 +164,7 @@ for_part = $(if $(filter $(1),$(or $(filter-out --%,$(PARTS)),$(1))),$(2))
 test: test-tools ## Install what is missing, then lint and run the quick tests, with real clients (minutes)
 	$(RUN_TIER) quick $(PARTS)
 
-test-gate: test-tools java-packages download-seaweedfs .build/examples/messaging/installed ## Run what CI adds to "test": the conformance suite, Java's client, Kafka's tools, S3 servers, an example
+test-gate: test-tools java-packages download-seaweedfs .build/examples/messaging/installed ## Run "test" and what CI adds to it: the conformance suite, Java's client, Kafka's tools, S3 servers, an example
 	$(RUN_TIER) gate $(PARTS)
 
 nightly: ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (hours)

@@ -26,6 +26,10 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/prepare
       - run: .ci/run
+      - name: Repeat the gate's own tests with the release
+        run: |
+          make build
+          MARTLET_BINARY="$PWD/.build/release/martlet" make test-gate PARTS=gate
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -58,8 +58,8 @@ jobs:
       - uses: ./.github/actions/prepare
       - uses: azure/setup-helm@v4
       - run: .ci/run
-      - name: Make the release's files, test them, and rehearse their publishing
-        run: make nightly PARTS='containers packaging'
+      - name: Test the release, make and test its files, and rehearse their publishing
+        run: make nightly PARTS='release containers packaging'
       - uses: actions/upload-artifact@v4
         with:
           name: dist-${{ matrix.machine }}

@@ -179,6 +179,19 @@ def test_only_the_builds_of_the_chosen_parts_are_made():
     assert builds("quick") == [("build-development", False), ("build-tests", True)]
 
 
+def test_the_gate_needs_no_release_and_the_nightly_tier_repeats_its_tests_with_one():
+    def binaries(tier, *names):
+        steps = [step for part in tiers.TIERS[tier].select(names) for step in part.steps()]
+        return {tuple(step.command): step.variables.get("MARTLET_BINARY") for step in steps}
+
+    parts = tiers.TIERS["gate"].parts
+    assert set(tiers.TIERS["quick"].parts) < set(parts)
+    assert [step.name for step in tiers.builds_of(parts)] == ["build-development", "build-tests"]
+    in_gate = binaries("gate", "gate", "acceptance")
+    assert list(in_gate.values()) == [None, None]
+    assert binaries("nightly", "release") == dict.fromkeys(in_gate, tiers.WITH_RELEASE["MARTLET_BINARY"])
+
+
 def build(name, script):
     return Command(name, "sh", "-c", script, timeout=60)
 

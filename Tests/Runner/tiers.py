@@ -1,7 +1,7 @@
 """What each tier runs, in which order. CONTRIBUTING.md says which test belongs where.
 
 Parts run one after the other. Within a part, as many processes run at a time as keep the processors busy without a
-queue. Only `mixed`, which mostly waits, runs beside the parts after it.
+queue. Only `gate` and `mixed`, which mostly wait, run beside the parts after them.
 
 Tests with real processes spend much of their time waiting. They come first, and the builds of the later parts use the
 processor time that they leave idle.
@@ -24,7 +24,7 @@ SIMULATORS = ".build/planted/release"
 DEVELOPMENT_BUILD = ".build/bin"
 ADDRESS_BUILD = ".build/address/release"
 THREAD_BUILD = ".build/thread/release"
-# The quick tier runs the binary of `make run`. The later tiers run the one that is shipped.
+# The quick tier and the gate run the binary of `make run`. The nightly tier runs the one that is shipped.
 WITH_RELEASE = {"MARTLET_BINARY": os.environ.get("MARTLET_BINARY") or str(ROOT / ".build/release/martlet")}
 # For tests that wait about a third of their time, and for those that wait more than half of it.
 SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
@@ -147,6 +147,16 @@ def quick_acceptance(name, **variables):
     )
 
 
+def gate_acceptance(name, **variables):
+    # They run beside the quick acceptance tests, which take longer even if these have few workers.
+    yield Pytest(name, [*ACCEPTANCE_FOLDERS, "Tests/Examples"], "gate", max(1, PROCESSORS // 2), **variables)
+
+
+def release():
+    yield from quick_acceptance("release", **WITH_RELEASE)
+    yield from gate_acceptance("release-gate", **WITH_RELEASE)
+
+
 def nightly_acceptance(name):
     def files(patterns):
         return {
@@ -252,33 +262,21 @@ def setting(variable, default):
     return int(os.environ.get(variable) or default)
 
 
+LINT = Part("lint", lambda: [make("lint")], is_precondition=True)
+GATE = Part("gate", lambda: gate_acceptance("gate"), ("build-development",), is_background=True)
+QUICK_TESTS = [
+    Part("acceptance", lambda: quick_acceptance("acceptance"), ("build-development",)),
+    Part("swift", quick_swift, ("build-tests",), width=SOME_WAITING),
+]
 TIERS = {
-    "quick": Tier(
-        "test",
-        lambda: 1,
-        [
-            Part("lint", lambda: [make("lint")], is_precondition=True),
-            Part("acceptance", lambda: quick_acceptance("acceptance"), ("build-development",)),
-            Part("swift", quick_swift, ("build-tests",), width=SOME_WAITING),
-        ],
-    ),
-    "gate": Tier(
-        "test-gate",
-        lambda: 1,
-        [
-            Part(
-                "gate",
-                lambda: [Pytest("gate", [*ACCEPTANCE_FOLDERS, "Tests/Examples"], "gate", **WITH_RELEASE)],
-                ("build",),
-            ),
-        ],
-    ),
+    "quick": Tier("test", lambda: 1, [LINT, *QUICK_TESTS]),
+    "gate": Tier("test-gate", lambda: 1, [LINT, GATE, *QUICK_TESTS]),
     "nightly": Tier(
         "nightly",
         lambda: random.randrange(2, 1_000_000_000),
         goes_on_after_failed_build=True,
         parts=[
-            Part("release", lambda: quick_acceptance("release", **WITH_RELEASE), ("build",)),
+            Part("release", release, ("build",), width=2),
             Part("containers", containers, ("build",)),
             Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly", **WITH_RELEASE)], ("build",)),
             *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),
