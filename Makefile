@@ -241,7 +241,7 @@ format: $(RUFF) ## Format the Swift and Python sources
 	$(RUFF) format -q
 
 lint: $(RUFF) ## Check the format of the Swift and Python sources, and lint the latter
-	swift format lint --strict -p -r $(SOURCES)
+	Tools/lint-swift $(SOURCES)
 	$(RUFF) check -q
 	$(RUFF) format -q --check
 
