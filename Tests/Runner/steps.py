@@ -209,6 +209,8 @@ class Pytest(Command):
             markers,
             *paths,
             *shlex.split(os.environ.get("PYTEST_FLAGS", "")),
+            # Without cached bytecode, each worker rewrites the assertions of all test files, which takes seconds.
+            PYTHONDONTWRITEBYTECODE=None,
             **variables,
         )
 

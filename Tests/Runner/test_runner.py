@@ -246,6 +246,8 @@ def test_swift_tests_are_divided_by_target_or_by_suite(monkeypatch):
     assert patterns() == [r"^B\.", r"^A\."]
     assert patterns(without="Damage") == [r"^(B\.Two|B\.free\(\))(/|$)", r"^A\."]
     assert patterns(only="Damage", by_suite=True) == [r"^(B\.Damage)(/|$)"]
+    monkeypatch.setattr(tiers, "SLOW_TARGETS", ["A"])
+    assert patterns() == [r"^A\.", r"^B\."]
 
 
 def test_each_file_of_acceptance_tests_is_in_one_nightly_part():

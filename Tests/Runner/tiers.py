@@ -40,6 +40,8 @@ SINGLE_THREADED = (
     r"ModelTests|DamageTests|CrashTests|ProducerLossTests|LogCommandTests|"
     r"^(AvroSchemas|Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaMessages|LogStorage|Metadata|Records|Tidy)Tests\."
 )
+# These targets take long for their number of tests. If they started late, they would run on alone at the end.
+SLOW_TARGETS = ["BrokerTests", "EtcdGatewayTests", "MartletClientTests"]
 ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
 ACCEPTANCE_FOLDERS = ["Tests/Acceptance", "Tests/Conformance"]
 # The nightly acceptance tests by part. The part `acceptance` has those of all other files.
@@ -113,7 +115,7 @@ def listed_by(*command):
 
 
 def swift_tests(name, build, only="", without=None, by_suite=False, **variables):
-    """A step for each test target, or each suite, the largest first. A crash then ends only the tests of one."""
+    """A step for each test target, or each suite, the longest first. A crash then ends only the tests of one."""
     program = f"{build}/martletPackageTests.xctest"
     suites = Counter(
         test.split("/")[0] for test in listed_by(program, "--testing-library", "swift-testing", "--list-tests")
@@ -122,12 +124,12 @@ def swift_tests(name, build, only="", without=None, by_suite=False, **variables)
     for suite in suites:
         if re.search(only, suite) and not (without and re.search(without, suite)):
             groups.setdefault(suite if by_suite else suite.split(".")[0], []).append(suite)
-    sizes = Counter({group: sum(suites[suite] for suite in members) for group, members in groups.items()})
-    for group, size in sizes.most_common():
+    sizes = {group: sum(suites[suite] for suite in members) for group, members in groups.items()}
+    for group in sorted(groups, key=lambda group: (group in SLOW_TARGETS, sizes[group]), reverse=True):
         members = groups[group]
         is_whole = members == [suite for suite in suites if suite.startswith(f"{group}.")]
         pattern = rf"^{group}\." if is_whole else f"^({'|'.join(map(re.escape, members))})(/|$)"
-        yield SwiftTests(f"{name}-{group}", program, pattern, size, **variables)
+        yield SwiftTests(f"{name}-{group}", program, pattern, sizes[group], **variables)
 
 
 def quick_swift():
