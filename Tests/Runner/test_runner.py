@@ -10,6 +10,7 @@ import pytest
 
 import run
 import tiers
+from journal import Checkout, Journal
 from results import Outcome, SwiftEvents
 from steps import ROOT, Command, Pytest, SwiftTests
 from tiers import Part, Tier
@@ -22,10 +23,13 @@ def run_parts(tmp_path, capsys, monkeypatch):
     monkeypatch.delenv("PYTEST_FLAGS", raising=False)
     # Else the inner pytest removes the temporary folders of earlier runs, which takes minutes after the nightly tier.
     monkeypatch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path))
+    monkeypatch.setenv("PYTEST_ADDOPTS", "--disable-plugin-autoload -p xdist")
+    monkeypatch.setenv("PYTHONPATH", str(ROOT / "Tests"))
 
     def run_parts(*parts, builds=(), **options):
         tier = Tier("nightly", int, list(parts), **options)
-        status = run.TierRun(tier, tmp_path / "results").run(parts, builds)
+        journal = Journal.begin(tmp_path / "results", Checkout(tmp_path), parts=[], seed="7")
+        status = run.TierRun(tier, journal).run(parts, builds)
         return status, capsys.readouterr().out.splitlines()
 
     return run_parts
@@ -175,6 +179,19 @@ def test_only_the_builds_of_the_chosen_parts_are_made():
     assert builds("quick") == [("build-development", False), ("build-tests", True)]
 
 
+def test_the_gate_needs_no_release_and_the_nightly_tier_repeats_its_tests_with_one():
+    def binaries(tier, *names):
+        steps = [step for part in tiers.TIERS[tier].select(names) for step in part.steps()]
+        return {tuple(step.command): step.variables.get("MARTLET_BINARY") for step in steps}
+
+    parts = tiers.TIERS["gate"].parts
+    assert set(tiers.TIERS["quick"].parts) < set(parts)
+    assert [step.name for step in tiers.builds_of(parts)] == ["build-development", "build-tests"]
+    in_gate = binaries("gate", "gate", "acceptance")
+    assert list(in_gate.values()) == [None, None]
+    assert binaries("nightly", "release") == dict.fromkeys(in_gate, tiers.WITH_RELEASE["MARTLET_BINARY"])
+
+
 def build(name, script):
     return Command(name, "sh", "-c", script, timeout=60)
 
@@ -229,6 +246,8 @@ def test_swift_tests_are_divided_by_target_or_by_suite(monkeypatch):
     assert patterns() == [r"^B\.", r"^A\."]
     assert patterns(without="Damage") == [r"^(B\.Two|B\.free\(\))(/|$)", r"^A\."]
     assert patterns(only="Damage", by_suite=True) == [r"^(B\.Damage)(/|$)"]
+    monkeypatch.setattr(tiers, "SLOW_TARGETS", ["A"])
+    assert patterns() == [r"^A\.", r"^B\."]
 
 
 def test_each_file_of_acceptance_tests_is_in_one_nightly_part():

@@ -1,7 +1,7 @@
 """What each tier runs, in which order. CONTRIBUTING.md says which test belongs where.
 
 Parts run one after the other. Within a part, as many processes run at a time as keep the processors busy without a
-queue. Only `mixed`, which mostly waits, runs beside the parts after it.
+queue. Only `gate` and `mixed`, which mostly wait, run beside the parts after them.
 
 Tests with real processes spend much of their time waiting. They come first, and the builds of the later parts use the
 processor time that they leave idle.
@@ -24,7 +24,7 @@ SIMULATORS = ".build/planted/release"
 DEVELOPMENT_BUILD = ".build/bin"
 ADDRESS_BUILD = ".build/address/release"
 THREAD_BUILD = ".build/thread/release"
-# The quick tier runs the binary of `make run`. The later tiers run the one that is shipped.
+# The quick tier and the gate run the binary of `make run`. The nightly tier runs the one that is shipped.
 WITH_RELEASE = {"MARTLET_BINARY": os.environ.get("MARTLET_BINARY") or str(ROOT / ".build/release/martlet")}
 # For tests that wait about a third of their time, and for those that wait more than half of it.
 SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
@@ -40,6 +40,8 @@ SINGLE_THREADED = (
     r"ModelTests|DamageTests|CrashTests|ProducerLossTests|LogCommandTests|"
     r"^(AvroSchemas|Controller|EtcdStore|Fuzz|GroupCoordinator|JSONSchemas|KafkaMessages|LogStorage|Metadata|Records|Tidy)Tests\."
 )
+# These targets take long for their number of tests. If they started late, they would run on alone at the end.
+SLOW_TARGETS = ["BrokerTests", "EtcdGatewayTests", "MartletClientTests"]
 ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
 ACCEPTANCE_FOLDERS = ["Tests/Acceptance", "Tests/Conformance"]
 # The nightly acceptance tests by part. The part `acceptance` has those of all other files.
@@ -113,7 +115,7 @@ def listed_by(*command):
 
 
 def swift_tests(name, build, only="", without=None, by_suite=False, **variables):
-    """A step for each test target, or each suite, the largest first. A crash then ends only the tests of one."""
+    """A step for each test target, or each suite, the longest first. A crash then ends only the tests of one."""
     program = f"{build}/martletPackageTests.xctest"
     suites = Counter(
         test.split("/")[0] for test in listed_by(program, "--testing-library", "swift-testing", "--list-tests")
@@ -122,12 +124,12 @@ def swift_tests(name, build, only="", without=None, by_suite=False, **variables)
     for suite in suites:
         if re.search(only, suite) and not (without and re.search(without, suite)):
             groups.setdefault(suite if by_suite else suite.split(".")[0], []).append(suite)
-    sizes = Counter({group: sum(suites[suite] for suite in members) for group, members in groups.items()})
-    for group, size in sizes.most_common():
+    sizes = {group: sum(suites[suite] for suite in members) for group, members in groups.items()}
+    for group in sorted(groups, key=lambda group: (group in SLOW_TARGETS, sizes[group]), reverse=True):
         members = groups[group]
         is_whole = members == [suite for suite in suites if suite.startswith(f"{group}.")]
         pattern = rf"^{group}\." if is_whole else f"^({'|'.join(map(re.escape, members))})(/|$)"
-        yield SwiftTests(f"{name}-{group}", program, pattern, size, **variables)
+        yield SwiftTests(f"{name}-{group}", program, pattern, sizes[group], **variables)
 
 
 def quick_swift():
@@ -145,6 +147,16 @@ def quick_acceptance(name, **variables):
         SERVERS_HOME=None,
         **variables,
     )
+
+
+def gate_acceptance(name, **variables):
+    # They run beside the quick acceptance tests, which take longer even if these have few workers.
+    yield Pytest(name, [*ACCEPTANCE_FOLDERS, "Tests/Examples"], "gate", max(1, PROCESSORS // 2), **variables)
+
+
+def release():
+    yield from quick_acceptance("release", **WITH_RELEASE)
+    yield from gate_acceptance("release-gate", **WITH_RELEASE)
 
 
 def nightly_acceptance(name):
@@ -186,7 +198,7 @@ def nightly_acceptance(name):
 
 
 def containers():
-    yield Command("dist", "make", "--no-print-directory", "dist", "image", "ENGINE=podman")
+    yield Command("dist", "make", "--no-print-directory", "dist", "image", "ENGINE=podman", is_preparation=True)
     yield Pytest("containers", ["Tests/Packaging"], "nightly", **WITH_RELEASE)
 
 
@@ -252,33 +264,21 @@ def setting(variable, default):
     return int(os.environ.get(variable) or default)
 
 
+LINT = Part("lint", lambda: [make("lint")], is_precondition=True)
+GATE = Part("gate", lambda: gate_acceptance("gate"), ("build-development",), is_background=True)
+QUICK_TESTS = [
+    Part("acceptance", lambda: quick_acceptance("acceptance"), ("build-development",)),
+    Part("swift", quick_swift, ("build-tests",), width=SOME_WAITING),
+]
 TIERS = {
-    "quick": Tier(
-        "test",
-        lambda: 1,
-        [
-            Part("lint", lambda: [make("lint")], is_precondition=True),
-            Part("acceptance", lambda: quick_acceptance("acceptance"), ("build-development",)),
-            Part("swift", quick_swift, ("build-tests",), width=SOME_WAITING),
-        ],
-    ),
-    "gate": Tier(
-        "test-gate",
-        lambda: 1,
-        [
-            Part(
-                "gate",
-                lambda: [Pytest("gate", [*ACCEPTANCE_FOLDERS, "Tests/Examples"], "gate", **WITH_RELEASE)],
-                ("build",),
-            ),
-        ],
-    ),
+    "quick": Tier("test", lambda: 1, [LINT, *QUICK_TESTS]),
+    "gate": Tier("test-gate", lambda: 1, [LINT, GATE, *QUICK_TESTS]),
     "nightly": Tier(
         "nightly",
         lambda: random.randrange(2, 1_000_000_000),
         goes_on_after_failed_build=True,
         parts=[
-            Part("release", lambda: quick_acceptance("release", **WITH_RELEASE), ("build",)),
+            Part("release", release, ("build",), width=2),
             Part("containers", containers, ("build",)),
             Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly", **WITH_RELEASE)], ("build",)),
             *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),

@@ -1,0 +1,1 @@
+../../../deploy/helm/martlet/files/alerts.yml

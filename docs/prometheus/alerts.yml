@@ -1,1 +1,0 @@
-../../deploy/helm/martlet/files/alerts.yml
