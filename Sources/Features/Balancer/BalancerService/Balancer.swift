@@ -3,7 +3,9 @@ import MartletBrokerCore
 import MartletBytes
 import MartletConfiguration
 import MartletController
+import MartletKafkaConnections
 import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletLogging
 import MartletMetadata
 import MartletPartitions
@@ -19,6 +21,9 @@ final class Balancer {
         let plan: BalancePlan
     }
 
+    /// A broker that takes longer to report its load counts as unmeasured. `martlet doctor` waits for a plan, so this is
+    /// below its own timeout.
+    static let loadTimeout = Interval.seconds(3)
     /// A partition that has moved stays for so many intervals, unless it needs a repair.
     private static let cooldownIntervals: Int64 = 30
 
@@ -26,8 +31,7 @@ final class Balancer {
     private let view: ClusterView
     private let loop: EventLoop
     private let controllerChannel: ControllerChannel
-    /// Made when it is first needed, because its connections add work to each tick of the shard.
-    private lazy var collector = LoadCollector(context: view.context, loop: loop)
+    private let connections: PeerConnections
     private let log = Logger(label: "balancer")
 
     private var history: ClusterHistory
@@ -46,6 +50,7 @@ final class Balancer {
         self.service = service
         view = shard.view
         loop = shard.loop
+        connections = PeerConnections(purpose: "balancer", context: shard.view.context, loop: shard.loop)
         controllerChannel = shard.controllerChannel
         history = ClusterHistory(now: shard.loop.nowMs)
 
@@ -57,10 +62,12 @@ final class Balancer {
         if !delta.changedBrokers.isEmpty { history.observeBrokers(of: delta.image, now: loop.nowMs) }
         if settings.isEnabled { history.observeMoves(in: delta, now: loop.nowMs) }
         updateTimer()
+        connections.update(delta.image)
     }
 
     func stop() {
         isStopped = true
+        connections.end()
         updateTimer()
     }
 
@@ -95,8 +102,17 @@ final class Balancer {
             if broker.id == view.context.nodeID {
                 service.describeLoad { reports.put($0, at: index) }
             } else {
-                collector.load(of: broker) { reports.put($0, at: index) }
+                requestLoad(of: broker) { reports.put($0, at: index) }
             }
+        }
+    }
+
+    /// - Parameter completion: gets nil if the broker does not respond, or does not know the request.
+    private func requestLoad(of broker: BrokerImage, completion: @escaping (DescribeLoadResponse?) -> Void) {
+        guard let connection = connections.connection(to: broker) else { return completion(nil) }
+        connection.send(DescribeLoadRequest(), deadline: loop.now + Self.loadTimeout) { result in
+            guard let response = try? result.get(), response.errorCode == .none else { return completion(nil) }
+            completion(response)
         }
     }
 

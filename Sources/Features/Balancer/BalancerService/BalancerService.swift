@@ -49,7 +49,7 @@ package final class BalancerService: ShardService {
     func describeLoad(completion: @escaping (DescribeLoadResponse?) -> Void) {
         guard hangingReadings == 0 else { return completion(nil) }
         var hasTimedOut = false
-        let timeout = loop.schedule(after: LoadCollector.timeout) { [self] in
+        let timeout = loop.schedule(after: Balancer.loadTimeout) { [self] in
             hasTimedOut = true
             hangingReadings += 1
             completion(nil)

@@ -23,11 +23,12 @@ final class MirrorSupervisor {
     private(set) var reconcilers: [String: MirrorReconciler] = [:]
     private lazy var dryRuns = MirrorDryRuns(self)
     /// The connections to other brokers of this cluster.
-    private var connections: [BrokerAddress: BrokerConnection] = [:]
+    private let connections: PeerConnections
 
     init(_ manager: MirroringService) {
         self.manager = manager
         offsets = OffsetCommitter(coordinators: manager.groups, view: manager.view)
+        connections = PeerConnections(purpose: "mirrors", context: manager.view.context, loop: manager.loop)
     }
 
     private var view: ClusterView { manager.view }
@@ -48,14 +49,14 @@ final class MirrorSupervisor {
             reconcilers[name] = MirrorReconciler(name: name, settings: settings, supervisor: self)
         }
         offsets.keep(only: image.mirrors.settings.keys)
+        connections.update(image)
     }
 
     func end() {
         for reconciler in reconcilers.values { reconciler.end() }
         dryRuns.end()
-        for connection in connections.values { connection.shut() }
+        connections.end()
         reconcilers = [:]
-        connections = [:]
     }
 
     /// Serves a command that changes no metadata. Its permission has been checked.
@@ -149,11 +150,10 @@ final class MirrorSupervisor {
             return
         }
         let unreachable = ManageMirrorsResponse(ControllerError(.networkException, "broker \(broker) does not respond"))
-        let listeners = InterBrokerListeners(view.configurationAtStart)
-        guard !manager.hasEnded, let address = view.image.brokers[broker].flatMap(listeners.address) else {
+        guard !manager.hasEnded, let connection = connections.connection(to: view.image.brokers[broker]) else {
             return completion(unreachable)
         }
-        connection(to: address).send(command, deadline: manager.loop.now + timeout) { result in
+        connection.send(command, deadline: manager.loop.now + timeout) { result in
             switch result {
             case .success(let response): completion(response)
             case .failure(let error):
@@ -161,14 +161,5 @@ final class MirrorSupervisor {
                 completion(ManageMirrorsResponse(ControllerError(.networkException, message)))
             }
         }
-    }
-
-    private func connection(to address: BrokerAddress) -> BrokerConnection {
-        if let known = connections[address] { return known }
-        let connection = BrokerConnection(
-            endpoint: address, loop: manager.environment.links,
-            configuration: .init(clientId: "broker-\(view.nodeID)-mirrors"), seed: 0)
-        connections[address] = connection
-        return connection
     }
 }

@@ -11,14 +11,14 @@ import MartletRuntime
 final class BrokerLinks: RoundParticipants {
     private let context: BrokerContext
     private let shards: ShardChannel
-    private let sockets: SocketClientLoop
-    /// Each with the epoch of the registration whose address it has.
-    private var connections: [NodeID: (epoch: BrokerEpoch, connection: BrokerConnection)] = [:]
+    private let loop: EventLoop
+    let connections: PeerConnections
 
     init(context: BrokerContext, shards: ShardChannel, loop: EventLoop) {
         self.context = context
         self.shards = shards
-        sockets = SocketClientLoop(loop, context: context)
+        self.loop = loop
+        connections = PeerConnections(purpose: "backup", context: context, loop: loop)
     }
 
     func send(
@@ -29,41 +29,18 @@ final class BrokerLinks: RoundParticipants {
             return shards.call(
                 0, { $0.serve(step, of: round, timeLimitMs: timeLimitMs, completion: $1) }, completion: completion)
         }
-        guard let connection = connection(to: broker) else {
+        guard let connection = connections.connection(to: broker) else {
             return completion(StepResponse(problem: "it has no listener for other brokers"))
         }
         let request = BackupRoundRequest(
             step: step.rawValue, store: Int64(bitPattern: round.store.rawValue), round: round.number,
             timeLimitMs: Int32(clamping: timeLimitMs))
-        connection.send(request, deadline: sockets.now + .milliseconds(timeoutMs)) { result in
+        connection.send(request, deadline: loop.now + .milliseconds(timeoutMs)) { result in
             switch result {
             case .success(let response): completion(StepResponse(response))
             case .failure(let error): completion(StepResponse(problem: "a request to it has failed: \(error)"))
             }
         }
-    }
-
-    /// Gives up the requests to brokers that were fenced. A round would otherwise wait minutes for their uploads.
-    func closeConnections(toBrokersFencedIn image: ClusterImage) {
-        for (id, link) in connections.sorted(by: { $0.key < $1.key }) {
-            if let broker = image.brokers[id],
-                broker.epoch < link.epoch || broker.epoch == link.epoch && !broker.isFenced
-            {
-                continue
-            }
-            connections[id] = nil
-            link.connection.shut()
-        }
-    }
-
-    private func connection(to broker: BrokerImage) -> BrokerConnection? {
-        if let known = connections[broker.id], known.epoch == broker.epoch { return known.connection }
-        guard let address = InterBrokerListeners(context.configuration).address(of: broker) else { return nil }
-        let connection = BrokerConnection(
-            endpoint: address, loop: sockets, configuration: .init(clientId: "broker-\(context.nodeID)-backup"), seed: 0
-        )
-        connections.updateValue((broker.epoch, connection), forKey: broker.id)?.connection.shut()
-        return connection
     }
 }
 

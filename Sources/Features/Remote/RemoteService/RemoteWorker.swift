@@ -90,7 +90,7 @@ final class RemoteWorker {
         let settings = image.liveSettings(context.configuration.settings, brokerId: context.nodeID)
         bucket.uploadLimit.bytesPerSecond = settings[.remoteLogManagerCopyMaxBytesPerSecond]
         reader.downloadLimit.bytesPerSecond = settings[.remoteLogManagerFetchMaxBytesPerSecond]
-        links.closeConnections(toBrokersFencedIn: image)
+        links.connections.update(image)
         // The image may name another process with this broker's id.
         let isRegistered = image.brokers[context.nodeID]?.registration.incarnationId == context.incarnationID
         let isController = !image.isShared || image.controllerID == context.nodeID

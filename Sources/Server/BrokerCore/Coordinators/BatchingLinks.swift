@@ -1,6 +1,5 @@
 import MartletBytes
 import MartletCollections
-import MartletConfiguration
 import MartletKafkaConnections
 import MartletKafkaProtocol
 import MartletMetadata
@@ -24,20 +23,6 @@ package final class BatchingLinks<Request: BatchedRequest> {
         let completion: (Request.RowResponse?) -> Void
     }
 
-    private final class Link {
-        let address: BrokerAddress
-        var connections: [BrokerConnection] = []
-        var queue: Deque<QueuedRow> = []
-
-        init(_ address: BrokerAddress) { self.address = address }
-
-        func shut() {
-            let unsent = exchange(&queue, with: [])
-            for queued in unsent { queued.completion(nil) }
-            for connection in connections { connection.shut() }
-        }
-    }
-
     /// A broker serves one request of a connection at a time. With several, a slow partition does not stop all others.
     private static var connectionsPerBroker: Int { 4 }
     private static var rowsPerRequest: Int { 250 }
@@ -46,18 +31,16 @@ package final class BatchingLinks<Request: BatchedRequest> {
 
     private let view: ClusterView
     private let writer: PartitionWriter
-    /// A word for the client id.
-    private let purpose: String
-    private let listeners: InterBrokerListeners
-    private lazy var loop = SocketClientLoop(writer.loop, context: view.context)
-    private var links: [NodeID: Link] = [:]
-    private var hasEnded = false
+    private let connections: PeerConnections
+    /// The rows that have not been sent yet. No queue is empty.
+    private var queues: [NodeID: Deque<QueuedRow>] = [:]
 
+    /// - Parameter purpose: a word for the client id.
     package init(view: ClusterView, writer: PartitionWriter, purpose: String) {
         self.view = view
         self.writer = writer
-        self.purpose = purpose
-        listeners = InterBrokerListeners(view.configurationAtStart)
+        connections = PeerConnections(
+            purpose: purpose, connectionsPerBroker: Self.connectionsPerBroker, context: view.context, loop: writer.loop)
     }
 
     /// Queues a row for a broker. The rows of a tick are sent together.
@@ -66,37 +49,39 @@ package final class BatchingLinks<Request: BatchedRequest> {
     package func send(
         _ row: Request.Row, weight: Int, to broker: NodeID, completion: @escaping (Request.RowResponse?) -> Void
     ) {
-        if links[broker] == nil, let address = address(of: broker) { links[broker] = Link(address) }
-        guard let link = links[broker] else {
+        guard connections.canConnect(to: view.image.brokers[broker]) else {
             completion(nil)
             return
         }
         // If rows are queued already, a flush is due, or follows the next response.
-        if link.queue.isEmpty { writer.beforeWrites { [self] in flush(link) } }
-        link.queue.append(QueuedRow(row: row, weight: weight, completion: completion))
+        if queues[broker] == nil { writer.beforeWrites { [self] in flush(to: broker) } }
+        queues[broker, default: []].append(QueuedRow(row: row, weight: weight, completion: completion))
     }
 
-    /// Gives up brokers that have moved or were fenced, without waiting for their responses.
+    /// Gives up the requests to brokers whose registrations have ended, without waiting for their responses.
     package func brokersChanged() {
-        for broker in links.keys.sorted() where links[broker]?.address != address(of: broker) {
-            links.removeValue(forKey: broker)?.shut()
-        }
+        connections.update(view.image)
+        failUnsendableRows()
     }
 
     package func end() {
-        hasEnded = true
-        brokersChanged()
+        connections.end()
+        failUnsendableRows()
     }
 
-    private func address(of broker: NodeID) -> BrokerAddress? {
-        guard !hasEnded, let broker = view.image.brokers[broker], !broker.isFenced else { return nil }
-        return listeners.address(of: broker)
+    private func failUnsendableRows() {
+        for broker in queues.keys.sorted() where !connections.canConnect(to: view.image.brokers[broker]) {
+            let unsent = queues.removeValue(forKey: broker) ?? []
+            for queued in unsent { queued.completion(nil) }
+        }
     }
 
-    private func flush(_ link: Link) {
-        while !link.queue.isEmpty, let connection = idleConnection(of: link) {
-            let batch = takeBatch(from: link)
-            connection.send(Request(batch.map(\.row)), deadline: loop.now + .seconds(5)) { [self] result in
+    private func flush(to broker: NodeID) {
+        while queues[broker] != nil {
+            let connection = connections.connection(to: view.image.brokers[broker])
+            guard let connection, connection.load == 0 else { return }
+            let batch = takeBatch(for: broker)
+            connection.send(Request(batch.map(\.row)), deadline: writer.loop.now + .seconds(5)) { [self] result in
                 var rowResponses: [Request.RowResponse] = []
                 if case .success(let response) = result { rowResponses = Request.rowResponses(in: response) }
                 // Rows are matched by their index, so a response with another number of rows counts as none.
@@ -104,33 +89,24 @@ package final class BatchingLinks<Request: BatchedRequest> {
                 for (index, queued) in batch.enumerated() {
                     queued.completion(isComplete ? rowResponses[index] : nil)
                 }
-                if !link.queue.isEmpty { writer.beforeWrites { [self] in flush(link) } }
+                if queues[broker] != nil { writer.beforeWrites { [self] in flush(to: broker) } }
             }
         }
     }
 
     /// Removes the rows of one request from the queue: as many as fit, and at least one.
-    private func takeBatch(from link: Link) -> [QueuedRow] {
+    private func takeBatch(for broker: NodeID) -> [QueuedRow] {
+        var queue = queues.removeValue(forKey: broker) ?? []
         var batch: [QueuedRow] = []
         var remainingWeight = Self.weightPerRequest
-        while let next = link.queue.first {
+        while let next = queue.first {
             let fits = next.weight <= remainingWeight && batch.count < Self.rowsPerRequest
             guard fits || batch.isEmpty else { break }
-            _ = link.queue.popFirst()
+            _ = queue.popFirst()
             batch.append(next)
             remainingWeight -= next.weight
         }
+        if !queue.isEmpty { queues[broker] = queue }
         return batch
-    }
-
-    /// Returns a connection without a request in flight, and opens one if need be; nil if all are busy.
-    private func idleConnection(of link: Link) -> BrokerConnection? {
-        if let idle = link.connections.first(where: { $0.load == 0 }) { return idle }
-        guard link.connections.count < Self.connectionsPerBroker else { return nil }
-        let connection = BrokerConnection(
-            endpoint: link.address, loop: loop, configuration: .init(clientId: "broker-\(view.nodeID)-\(purpose)"),
-            seed: UInt64(link.connections.count))
-        link.connections.append(connection)
-        return connection
     }
 }

@@ -12,14 +12,14 @@ final class AuditTopic: AuditSink {
     private let name: String
     private unowned let shard: BrokerShard
     private let topics: TopicTable
-    private lazy var links = SocketClientLoop(shard.loop, context: shard.view.context)
-    /// The connection to the partition's leader, if that is another broker.
-    private var connection: BrokerConnection?
+    /// For the partition's leader, if that is another broker.
+    let connections: PeerConnections
 
     init(_ name: String, shard: BrokerShard) {
         self.name = name
         self.shard = shard
         topics = shard.partitions.topics
+        connections = PeerConnections(purpose: "audit", context: shard.view.context, loop: shard.loop)
     }
 
     func store(_ lines: [[UInt8]], completion: @escaping (String?) -> Void) {
@@ -64,7 +64,7 @@ final class AuditTopic: AuditSink {
     private func send(
         _ batch: Buffer, to partition: PartitionKey, on leader: NodeID, completion: @escaping (ErrorCode) -> Void
     ) {
-        guard let connection = connection(to: leader) else {
+        guard let connection = connections.connection(to: shard.view.image.brokers[leader]) else {
             completion(.leaderNotAvailable)
             return
         }
@@ -89,19 +89,5 @@ final class AuditTopic: AuditSink {
         else { return .networkException }
         let errors = response.topics.flatMap { $0.partitions.map(\.errorCode) }
         return errors.first ?? .networkException
-    }
-
-    private func connection(to broker: NodeID) -> BrokerConnection? {
-        let context = shard.view.context
-        let listeners = InterBrokerListeners(context.configuration)
-        let address = shard.view.image.brokers[broker].flatMap(listeners.address)
-        guard address != connection?.endpoint else { return connection }
-        connection?.shut()
-        connection = address.map { address in
-            BrokerConnection(
-                endpoint: address, loop: links,
-                configuration: .init(clientId: "broker-\(context.nodeID)-audit"), seed: 0)
-        }
-        return connection
     }
 }

@@ -22,6 +22,8 @@ package final class BrokerShard {
     package let controllerChannel: ControllerChannel
     package let context: ShardContext
     package let environment: SessionEnvironment
+    /// Only on shard 0, if the audit is stored in a topic.
+    private var auditTopic: AuditTopic?
 
     package var loop: EventLoop { environment.loop }
 
@@ -73,6 +75,7 @@ package final class BrokerShard {
         partitions.startMaintenance()
         if mesh.index == 0 {
             loop.logClockJumps()
+            auditTopic = view.configurationAtStart.settings.auditTopic.map { AuditTopic($0, shard: self) }
             environment.access.audit.queues = auditSinks.map { AuditQueue($0, loop: loop) }
         }
         loop.repeat(every: .seconds(600)) { [unowned self] in environment.quotas.expire() }
@@ -91,7 +94,7 @@ package final class BrokerShard {
             sinks.append(
                 AuditFile(path: path, fileSystem: partitions.environment.fileSystem, loop: loop, pool: view.pool))
         }
-        if let name = settings.auditTopic { sinks.append(AuditTopic(name, shard: self)) }
+        if let auditTopic { sinks.append(auditTopic) }
         return sinks
     }
 
@@ -128,7 +131,10 @@ package final class BrokerShard {
             environment.quotas.update(delta.image)
             connections.reconfigure()
         }
-        if !delta.changedBrokers.isEmpty { followers.update(delta.image) }
+        if !delta.changedBrokers.isEmpty {
+            followers.update(delta.image)
+            auditTopic?.connections.update(delta.image)
+        }
         let isRegistered = delta.image.brokers[view.nodeID]?.registration.incarnationId == view.incarnationID
         controllerChannel.reservesProducerIDs = delta.image.isShared && isRegistered
         followers.repairs.image = delta.image
