@@ -501,7 +501,7 @@ let clientTargets: [Target] = [
     library(
         "Client/AdminCore",
         [
-            "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "PlainText", "Runtime",
+            "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Networking", "PlainText",
             "TextFormats",
         ]),
     library(
@@ -536,8 +536,8 @@ let clientTargets: [Target] = [
     library(
         "Client/SchemaClient",
         [
-            "Bytes", "HTTPClient", "KafkaConnections", "PlainText", "RegistryProtocol", "Runtime", "SASL", "SchemaCore",
-            "TLS", "TextFormats",
+            "Bytes", "HTTPClient", "KafkaConnections", "Networking", "PlainText", "RegistryProtocol", "SASL",
+            "SchemaCore", "TLS", "TextFormats",
         ]),
     library("Client/FilterLanguage", ["CMartletLinux", "PlainText", "Records", "RegularExpressions", "TextFormats"]),
     tests("Client/FilterLanguage", ["Bytes", "Records"]),
@@ -616,7 +616,8 @@ let cliTargets: [Target] = [
         [
             "AdminCore", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes",
             "CProgram", "CommandSession", "DeclarationFiles", "Declarations", "Diagnostics", "EtcdGateway", "EtcdStore",
-            "Files", "FilterLanguage", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "Files", "FilterLanguage", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
+            "KafkaProtocol",
             "KafkaTools", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata", "MirrorTools",
             "Mirroring", "Networking", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText",
             "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "RemoteService",

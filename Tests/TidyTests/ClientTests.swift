@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// MartletClient is light to depend on, and its documentation compiles.
+/// The client's libraries are light to depend on, and their documentation compiles.
 struct ClientTests {
     @Test func itNeedsNeitherTheServerNorLinuxNorSchemas() {
         let dependencies = ModuleGraph.current.allDependencies(of: "MartletClient")
@@ -10,6 +10,17 @@ struct ClientTests {
                 ["Client", "Wire", "Support", "System"].contains { folder.hasPrefix("Sources/\($0)/") }, "\(folder)")
         }
         #expect(dependencies.intersection(["AdminCore", "CMartletLinux", "CRe2", "Runtime"]) == [])
+    }
+
+    /// MartletTesting is left out, because it runs a broker.
+    @Test(arguments: ModuleGraph.products.subtracting(["MartletTesting"]).sorted())
+    func noProductCompilesTheServer(product: String) {
+        let dependencies = ModuleGraph.current.allDependencies(of: product)
+        #expect(dependencies.contains("Networking"), "the manifest was not understood")
+        #expect(dependencies.intersection(["CMartletLinux", "Runtime"]) == [])
+        for folder in dependencies.compactMap({ Repository.modules[$0] }) {
+            #expect(!["Cluster", "Server", "Storage"].contains { folder.hasPrefix("Sources/\($0)/") }, "\(folder)")
+        }
     }
 
     /// The manifests are built by Tests/Acceptance/clients/test_swift_client.py.

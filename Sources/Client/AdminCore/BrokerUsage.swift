@@ -1,6 +1,6 @@
 import MartletKafkaClientCore
 import MartletKafkaMessages
-import MartletRuntime
+import MartletNetworking
 
 typealias BrokerUsage = (broker: Int32, usage: DescribeUsageResponse)
 

@@ -1,8 +1,8 @@
 import MartletHTTPClient
-import MartletRuntime
+import MartletNetworking
 import MartletTextFormats
 
-/// Sends the requests of a `RegistryClient` by HTTP, and waits for each response.
+/// Makes the HTTP requests for a registry, and reads their responses. The caller sends them on its own event loop.
 package struct HTTPTransport: Sendable {
     private let url: String
     private let timeout: Interval
@@ -12,13 +12,7 @@ package struct HTTPTransport: Sendable {
         (self.url, self.timeout, self.access) = (url, timeout, access)
     }
 
-    func send(_ method: String, _ path: [String], _ query: [String: String], _ body: JSON?) throws -> (
-        status: Int, json: JSON
-    ) {
-        try read(exchange(access.prepared(request(method, path, query, body), access.awaitCredentials())))
-    }
-
-    /// A request without a login. With `read`, for those who cannot wait.
+    /// A request without a login, which `access` adds.
     package func request(_ method: String, _ path: [String], _ query: [String: String], _ body: JSON?)
         -> HTTPClientRequest
     {
@@ -47,23 +41,4 @@ package struct HTTPTransport: Sendable {
 
     /// The address without a password that it may contain.
     private var place: Substring { url.split(separator: "@").last ?? "" }
-
-    private func exchange(_ request: HTTPClientRequest) throws -> Result<HTTPClientResponse, HTTPClientError> {
-        var outcome: Result<HTTPClientResponse, HTTPClientError>?
-        try EventLoop.run(name: "registry") { eventLoop in
-            do throws(HTTPClientError) {
-                let client = try HTTPClient(on: eventLoop)
-                eventLoop.onEnd(client.close)
-                _ = client.send(request) {
-                    outcome = $0
-                    eventLoop.stop()
-                }
-            } catch {
-                outcome = .failure(error)
-                eventLoop.stop()
-            }
-        }
-        guard let outcome else { preconditionFailure("the loop is stopped by the outcome") }
-        return outcome
-    }
 }

@@ -1,6 +1,5 @@
 import MartletHTTPClient
 import MartletKafkaConnections
-import MartletRuntime
 import MartletSASL
 import MartletTLS
 import MartletTextFormats
@@ -31,19 +30,5 @@ package struct RegistryAccess: Sendable {
             request.headers.append(("Authorization", value))
         }
         return request
-    }
-
-    /// May wait for a token.
-    func awaitCredentials() throws -> SaslCredentials? {
-        guard let inheritedLogin else { return nil }
-        let pool = try BlockingPool(name: "login", threads: 1)
-        var outcome: CredentialSource.Outcome?
-        try EventLoop.run(name: "login") { eventLoop in
-            CredentialSource(inheritedLogin, on: eventLoop, pool: pool).get {
-                outcome = $0
-                eventLoop.stop()
-            }
-        }
-        return try outcome?.get()
     }
 }

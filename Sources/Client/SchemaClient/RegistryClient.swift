@@ -1,7 +1,6 @@
 import MartletBytes
 import MartletPlainText
 import MartletRegistryProtocol
-import MartletRuntime
 import MartletSchemaCore
 import MartletTextFormats
 
@@ -71,11 +70,6 @@ package struct RegistryClient {
 
     private let transport: Transport
 
-    package init(url: String, timeout: Interval, access: RegistryAccess) {
-        transport = HTTPTransport(url: url, timeout: timeout, access: access).send
-    }
-
-    /// For a registry in this process.
     package init(transport: @escaping Transport) { self.transport = transport }
 
     /// - Parameter path: its segments, without escapes.

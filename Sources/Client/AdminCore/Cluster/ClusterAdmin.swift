@@ -3,7 +3,7 @@ import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
-import MartletRuntime
+import MartletNetworking
 
 /// What a cluster's brokers can do, by a name such as `metadata.version`.
 public struct ClusterFeature: Sendable, Equatable {

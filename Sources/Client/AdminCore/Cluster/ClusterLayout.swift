@@ -1,7 +1,7 @@
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaConnections
-import MartletRuntime
+import MartletNetworking
 import MartletTextFormats
 
 /// Which broker of a cluster has which replicas.

@@ -1,6 +1,6 @@
 import MartletKafkaClientCore
 import MartletKafkaConnections
-import MartletRuntime
+import MartletNetworking
 
 /// Has a running broker store its metadata in an etcd that has lost it, and waits until the others follow.
 package struct OnlineRecovery {

@@ -3,7 +3,7 @@ import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
-import MartletRuntime
+import MartletNetworking
 
 /// Consecutive records of a partition, written like `jobs-0@17` or `jobs-0@17-42`.
 package struct RecordRange: Equatable, CustomStringConvertible, Sendable {

@@ -1,7 +1,7 @@
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaConnections
-import MartletRuntime
+import MartletNetworking
 
 /// What follows an offset in each of several partitions.
 public struct RecordTimes {

@@ -3,7 +3,7 @@ import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
-import MartletRuntime
+import MartletNetworking
 
 /// The place of the oldest record that a group has not read in a partition.
 package struct UnreadRecord: Hashable {

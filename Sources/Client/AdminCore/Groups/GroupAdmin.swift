@@ -2,7 +2,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
-import MartletRuntime
+import MartletNetworking
 
 /// Lists, describes and deletes groups, and changes their offsets.
 public struct GroupAdmin {

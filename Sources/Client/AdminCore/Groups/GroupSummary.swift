@@ -2,7 +2,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
-import MartletRuntime
+import MartletNetworking
 import MartletTextFormats
 
 /// A group in a list, with its lag.

@@ -1,6 +1,6 @@
 import MartletBytes
 import MartletKafkaClientCore
-import MartletRuntime
+import MartletNetworking
 import MartletTextFormats
 
 extension ShareProgress {

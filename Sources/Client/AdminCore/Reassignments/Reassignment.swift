@@ -1,7 +1,7 @@
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaConnections
-import MartletRuntime
+import MartletNetworking
 
 /// Lets the brokers carry out a plan, and follows them until all new replicas are in sync.
 package final class Reassignment {

@@ -2,7 +2,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
-import MartletRuntime
+import MartletNetworking
 
 /// A partition whose replicas move to other brokers.
 public struct OngoingReassignment: Sendable, Equatable {

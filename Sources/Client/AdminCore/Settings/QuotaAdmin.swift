@@ -1,7 +1,7 @@
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
-import MartletRuntime
+import MartletNetworking
 import MartletTextFormats
 
 /// A part of what a quota holds for. A user and a client id may stand together; an address stands alone.

@@ -2,7 +2,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
-import MartletRuntime
+import MartletNetworking
 
 extension TopicAdmin {
     /// Computes new log start offsets, and changes nothing. It fails if an offset is past the end of its log, as a mistyped

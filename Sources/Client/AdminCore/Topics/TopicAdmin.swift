@@ -2,7 +2,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
-import MartletRuntime
+import MartletNetworking
 import MartletTextFormats
 
 /// A topic to be created.

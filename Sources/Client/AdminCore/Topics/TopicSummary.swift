@@ -1,7 +1,7 @@
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
-import MartletRuntime
+import MartletNetworking
 import MartletTextFormats
 
 /// A topic with its size and its traffic.

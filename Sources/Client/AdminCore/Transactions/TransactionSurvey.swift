@@ -2,7 +2,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaProtocol
-import MartletRuntime
+import MartletNetworking
 import MartletTextFormats
 
 /// The transactions that are open in some partitions, compared with what coordinators know of their producers.

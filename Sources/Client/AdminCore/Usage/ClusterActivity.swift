@@ -2,7 +2,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaMessages
-import MartletRuntime
+import MartletNetworking
 import MartletTextFormats
 
 /// What goes on in any Kafka cluster at one moment. The busiest topics and clients, and the groups that lag most, come first.

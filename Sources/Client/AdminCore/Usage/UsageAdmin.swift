@@ -1,6 +1,6 @@
 import MartletKafkaClientCore
 import MartletKafkaMessages
-import MartletRuntime
+import MartletNetworking
 
 /// Sizes, rates and connections, which only Martlet's brokers report. With other brokers the calls fail with `unsupportedVersion`.
 package struct UsageAdmin {
