@@ -1,4 +1,6 @@
-/// Keys in the order of their due times: a binary heap. The order of keys with the same time is not defined.
+import MartletCollections
+
+/// Keys in the order of their due times. The order of keys with the same time is not defined.
 struct DueQueue {
     struct Item {
         /// Milliseconds since 1970.
@@ -6,32 +8,18 @@ struct DueQueue {
         let key: [UInt8]
     }
 
-    private var items: [Item] = []
+    private var heap = Heap<Int64, [UInt8]>()
 
-    var count: Int { items.count }
+    var count: Int { heap.count }
 
-    func hasItem(dueBy time: Int64) -> Bool { !items.isEmpty && items[0].time <= time }
-
-    mutating func insert(_ item: Item) {
-        var index = items.count
-        items.append(item)
-        while index > 0, item.time < items[(index - 1) / 2].time {
-            items.swapAt(index, (index - 1) / 2)
-            index = (index - 1) / 2
-        }
+    func hasItem(dueBy time: Int64) -> Bool {
+        guard let earliest = heap.minKey else { return false }
+        return earliest <= time
     }
 
+    mutating func insert(_ item: Item) { heap.insert(item.key, key: item.time) }
+
     mutating func popFirst(dueBy time: Int64) -> Item? {
-        guard hasItem(dueBy: time) else { return nil }
-        items.swapAt(0, items.count - 1)
-        let first = items.removeLast()
-        var index = 0
-        while true {
-            var child = 2 * index + 1
-            if child + 1 < items.count, items[child + 1].time < items[child].time { child += 1 }
-            guard child < items.count, items[child].time < items[index].time else { return first }
-            items.swapAt(index, child)
-            index = child
-        }
+        heap.popMin(atMost: time).map { time, key in Item(time: time, key: key) }
     }
 }

@@ -1,6 +1,7 @@
 import CMartletLinux
 import Glibc
 import MartletBytes
+import MartletCollections
 
 /// A file that a simulated socket can send from: what `Connection.sendFile` has as the owner of the range.
 public protocol SimulatedFileSource: AnyObject {
@@ -63,7 +64,8 @@ final class SimulatedNetwork {
     private unowned let simulation: Simulation
     private var generator: SeededGenerator
     private var sockets: [Int32: Socket] = [:]
-    private var arrivals = Arrivals()
+    /// The sockets at which something will arrive, by its time.
+    private var arrivals = Heap<MonotonicTime, PolledSocket>()
     private var faults = NetworkFaults()
     /// Connections that are not made, because their packets are lost.
     private var stalledConnects: [End] = []
@@ -126,7 +128,7 @@ final class SimulatedNetwork {
     private func expectNext(at end: End) {
         let next = end.incoming.nextArrival
         if next <= now { return end.change() }
-        if next < .distantFuture { arrivals.add(next, end) }
+        if next < .distantFuture { arrivals.insert(end, key: next) }
     }
 
     private func end(_ end: End) {
@@ -185,7 +187,7 @@ final class SimulatedNetwork {
         local.port = freePort()
         let arrival = now + latency()
         let end = End(process: simulation.callerID, local: local, peer: address, settled: arrival + latency())
-        arrivals.add(end.settled, end)
+        arrivals.insert(end, key: end.settled)
         if isLost(from: local, to: address) {
             end.settled = .distantFuture
             stalledConnects.append(end)
@@ -198,7 +200,7 @@ final class SimulatedNetwork {
         let accepted = End(process: listener.process, local: address, peer: local, settled: arrival)
         (end.other, accepted.other) = (accepted, end)
         listener.waiting.append(accepted)
-        arrivals.add(arrival, listener)
+        arrivals.insert(listener, key: arrival)
         return add(.end(end))
     }
 
@@ -266,10 +268,12 @@ final class SimulatedNetwork {
     // MARK: Events
 
     /// When something reaches a socket next.
-    var nextArrival: MonotonicTime { arrivals.next }
+    var nextArrival: MonotonicTime { arrivals.minKey ?? .distantFuture }
 
     /// The time is `now` from here on.
-    func pass(to now: MonotonicTime) { arrivals.pass(to: now) }
+    func pass(to now: MonotonicTime) {
+        while let (_, socket) = arrivals.popMin(atMost: now) { socket.change() }
+    }
 
     /// The epoll events of the socket.
     func events(_ descriptor: Int32) -> UInt32 { sockets[descriptor].map(events(of:)) ?? 0 }

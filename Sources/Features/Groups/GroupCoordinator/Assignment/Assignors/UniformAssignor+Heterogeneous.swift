@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletCollections
 
 /// For members with different subscriptions. Each partition without a member goes to the subscriber that has the
 /// fewest. Then single partitions move between members as long as that makes their numbers more equal.
@@ -83,7 +84,15 @@ private struct Balance {
 /// A heap of members, the lowest load first. Loads may change after a member was pushed: `pop` corrects an outdated
 /// entry when it meets one.
 private struct LoadHeap {
-    private var entries: [(load: Int, place: Int)] = []
+    /// Among members with the same load, the one with the lowest index comes first.
+    private struct Rank: Comparable {
+        let load: Int
+        let member: Int
+
+        static func < (left: Rank, right: Rank) -> Bool { (left.load, left.member) < (right.load, right.member) }
+    }
+
+    private var entries = Heap<Rank, Int>()
 
     var isEmpty: Bool { entries.isEmpty }
 
@@ -92,39 +101,16 @@ private struct LoadHeap {
     }
 
     mutating func push(_ place: Int, _ load: Int) {
-        entries.append((load, place))
-        var child = entries.count - 1
-        while child > 0 {
-            let parent = (child - 1) / 2
-            guard entries[child] < entries[parent] else { break }
-            entries.swapAt(child, parent)
-            child = parent
-        }
+        entries.insert(place, key: Rank(load: load, member: place))
     }
 
     /// Removes and returns the member with the lowest load, which `load` computes.
     mutating func pop(by load: (Int) -> Int) -> Int? {
-        while let entry = popEntry() {
-            let current = load(entry.place)
-            if current == entry.load { return entry.place }
-            push(entry.place, current)
+        while let (rank, member) = entries.popMin() {
+            let current = load(member)
+            if current == rank.load { return member }
+            push(member, current)
         }
         return nil
-    }
-
-    private mutating func popEntry() -> (load: Int, place: Int)? {
-        guard let first = entries.first else { return nil }
-        entries.swapAt(0, entries.count - 1)
-        entries.removeLast()
-        var parent = 0
-        while true {
-            let left = 2 * parent + 1
-            guard left < entries.count else { return first }
-            let right = left + 1
-            let child = right < entries.count && entries[right] < entries[left] ? right : left
-            guard entries[child] < entries[parent] else { return first }
-            entries.swapAt(child, parent)
-            parent = child
-        }
     }
 }
