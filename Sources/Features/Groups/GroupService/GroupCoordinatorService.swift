@@ -124,8 +124,8 @@ package final class GroupCoordinatorService: ShardService {
     }
 
     /// As `RecordTimeSearch`, in the partitions of this shard.
-    func findRecordTimes(at places: [GroupLag.Place], completion: @escaping ([GroupLag.Place: Int64]) -> Void) {
-        RecordTimeSearch(loop, topics, places, completion).goOn()
+    func findRecordTimes(at places: [RecordLocation], completion: @escaping ([RecordLocation: Int64]) -> Void) {
+        RecordTimeSearch(at: places, in: topics, loop: loop).run(completion: completion)
     }
 
     // MARK: Commands

@@ -12,9 +12,6 @@ final class LogInspector {
     typealias Query = DescribeLagRequest.LogQuery
     typealias Answer = DescribeLagResponse.LogPosition
 
-    /// So many timestamps are read from the disk at a time, so that other requests do not wait for all of them.
-    private static let readsAtATime = 16
-
     private let loop: EventLoop
     private let topics: TopicTable
     private let peers: Peers<LogInspector>
@@ -66,7 +63,7 @@ final class LogInspector {
         for (shard, indices) in indicesByShard {
             let own = indices.map { queries[$0] }
             peers.call(shard) { inspector, reply in
-                inspector.answerHere(own[...], after: [], completion: reply)
+                inspector.answerHere(own, completion: reply)
             } completion: { (found: [Answer]) in
                 for (index, answer) in zip(indices, found) { answers.put(answer, at: index) }
             }
@@ -78,33 +75,32 @@ final class LogInspector {
         return topics.destination(topic, query.partition)
     }
 
-    /// Answers queries about this shard's partitions. If they ask for timestamps, it takes a few in each tick.
-    private func answerHere(
-        _ queries: ArraySlice<Query>, after earlier: [Answer], completion: @escaping ([Answer]) -> Void
-    ) {
-        let readsRecords = queries.contains { $0.offset >= 0 }
-        let batch = readsRecords ? queries.prefix(Self.readsAtATime) : queries
-        let rest = queries.dropFirst(batch.count)
-        let answers = ResultCollector<Answer>(count: batch.count) { [self] found in
-            guard !rest.isEmpty else { return completion(earlier + found) }
-            loop.scheduleInLaterTick { [self] in answerHere(rest, after: earlier + found, completion: completion) }
+    /// Answers queries about this shard's partitions. One whose record cannot be read gets KAFKA_STORAGE_ERROR.
+    private func answerHere(_ queries: [Query], completion: @escaping ([Answer]) -> Void) {
+        var answers = queries.map { _ in Answer(errorCode: .notLeaderOrFollower) }
+        var lookups: [(index: Int, location: RecordLocation)] = []
+        for (index, query) in queries.enumerated() {
+            guard case .here(let hosted) = destination(of: query) else { continue }
+            // KIP-207: a new leader's high watermark may still be below one that consumers have seen.
+            guard hosted.replica.isHighWatermarkCurrent else {
+                answers[index] = Answer(errorCode: .offsetNotAvailable)
+                continue
+            }
+            let end = hosted.replica.highWatermark
+            answers[index] = Answer(highWatermark: end)
+            guard query.offset >= 0, query.offset < end else { continue }
+            let location = RecordLocation(topicID: hosted.topicID, partition: query.partition, offset: query.offset)
+            lookups.append((index, location))
         }
-        for (index, query) in batch.enumerated() {
-            answerHere(query) { answers.put($0, at: index) }
-        }
-    }
-
-    private func answerHere(_ query: Query, completion: @escaping (Answer) -> Void) {
-        guard case .here(let hosted) = destination(of: query) else {
-            return completion(Answer(errorCode: .notLeaderOrFollower))
-        }
-        // KIP-207: a new leader's high watermark may still be below one that consumers have seen.
-        guard hosted.replica.isHighWatermarkCurrent else { return completion(Answer(errorCode: .offsetNotAvailable)) }
-        let end = hosted.replica.highWatermark
-        guard query.offset >= 0, query.offset < end else { return completion(Answer(highWatermark: end)) }
-        hosted.tiering.findTimestamp(from: query.offset) { outcome in
-            let timestamp = try? outcome.get()
-            completion(Answer(highWatermark: end, timestamp: timestamp ?? -1))
+        RecordTimeSearch(at: lookups.map(\.location), in: topics, loop: loop).run { timestamps in
+            for (index, location) in lookups {
+                if let timestamp = timestamps[location] {
+                    answers[index].timestamp = timestamp
+                } else {
+                    answers[index] = Answer(errorCode: .kafkaStorageError)
+                }
+            }
+            completion(answers)
         }
     }
 }

@@ -2,6 +2,7 @@ import MartletBroker
 import MartletBytes
 import MartletConfiguration
 import MartletFiles
+import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletSimulatedDisk
 import Testing
@@ -21,6 +22,24 @@ import Testing
             .init(key: "martlet.wal.max.bytes", value: "\(writeAheadBytes)"),
         ]
         return try BrokerServer.start(BrokerConfiguration(input), fileSystem: disk ?? self.disk)
+    }
+
+    /// It has more queries than are read at a time.
+    @Test func aFailedReadOfATimestampIsAnError() throws {
+        let server = try start(shards: 1)
+        defer { server.stop() }
+        let client = try WireClient(port: try #require(server.endpoints.first).port)
+        try client.createTopic("t")
+        for _ in 0..<20 { #expect(try client.produce([1], to: "t").error == .none) }
+        let queries = (Int64(0)...20).map { DescribeLagRequest.LogQuery(topic: "t", partition: 0, offset: $0) }
+        let rows = try client.call(DescribeLagRequest(logs: queries), version: 0).logs
+        #expect(rows.allSatisfy { $0.errorCode == .none && $0.highWatermark == 20 })
+        #expect(rows.firstIndex { $0.timestamp == -1 } == 20)
+
+        disk.withFaults { $0.script(.readCached, on: ".log", .cold) }
+        disk.withFaults { $0.script(.read, on: ".log", .broken) }
+        let failed = try client.call(DescribeLagRequest(logs: [queries[0]]), version: 0).logs
+        #expect(failed.map(\.errorCode) == [.kafkaStorageError])
     }
 
     /// An error in a directory concerns all shards that use it, also those that had requested no sync at that time.

@@ -1,3 +1,4 @@
+import MartletBrokerCore
 import MartletBytes
 import Testing
 
@@ -7,8 +8,8 @@ import Testing
 struct RecordTimesTests {
     private let topic = UUID(high: 1, low: 1)
 
-    private func place(_ partition: Int32, _ offset: Int64) -> GroupLag.Place {
-        GroupLag.Place(topic: topic, partition: partition, offset: offset)
+    private func place(_ partition: Int32, _ offset: Int64) -> RecordLocation {
+        RecordLocation(topicID: topic, partition: partition, offset: offset)
     }
 
     /// The lag of groups: element `n` of the list is the next offset in partition `n`.
@@ -50,7 +51,7 @@ struct RecordTimesTests {
     @Test func whatThereIsNoSpaceForHasItsTurn() {
         var times = RecordTimes()
         let all = lags(Array(repeating: 3, count: RecordTimes.lookupLimit * 5 / 2))
-        var seen: Set<GroupLag.Place> = []
+        var seen: Set<RecordLocation> = []
         for _ in 0..<3 {
             let asked = times.plan(all, shardCount: 2).flatMap { $0 }
             #expect(asked.count <= RecordTimes.lookupLimit)

@@ -1,3 +1,4 @@
+import MartletBrokerCore
 import MartletBytes
 import MartletGroupCoordinator
 
@@ -15,16 +16,8 @@ struct GroupLag: Sendable {
     /// The position of the oldest unread record; nil if there is none.
     let unread: Unread?
 
-    /// An offset in a log. The topic is given by its ID, because a topic may be deleted and another created with its
-    /// name.
-    struct Place: Hashable, Sendable {
-        let topic: UUID
-        let partition: Int32
-        let offset: Int64
-    }
-
     struct Unread: Sendable {
-        let place: Place
+        let place: RecordLocation
         /// The high watermark: consumers read up to there.
         let end: Int64
         /// The shard that owns the log.
@@ -67,7 +60,7 @@ extension GroupLag {
         self.lag = lag
         // Records before the log's start are deleted and will not be read.
         let oldest = max(measured.backlog?.firstOffset ?? committed, bounds.start)
-        let place = Place(topic: bounds.topic, partition: measured.partition, offset: oldest)
-        unread = lag > 0 && place.offset < bounds.end ? Unread(place: place, end: bounds.end, shard: shard) : nil
+        let place = RecordLocation(topicID: bounds.topic, partition: measured.partition, offset: oldest)
+        unread = lag > 0 && oldest < bounds.end ? Unread(place: place, end: bounds.end, shard: shard) : nil
     }
 }

@@ -19,7 +19,7 @@ final class GroupMetricsCollector {
         let lags: [GroupLag]
         let times: RecordTimes
         /// By shard.
-        let lookups: [[GroupLag.Place]]
+        let lookups: [[RecordLocation]]
 
         init(_ reports: [GroupsReport], _ times: RecordTimes) {
             lags = GroupLag.all(reports)
@@ -64,7 +64,7 @@ final class GroupMetricsCollector {
             let places = plan.lookups[shard]
             peers.call(
                 ShardIndex(shard), { $0.findRecordTimes(at: places, completion: $1) },
-                completion: { [self] (found: [GroupLag.Place: Int64]) in
+                completion: { [self] (found: [RecordLocation: Int64]) in
                     if !round.isFinished { recordTimes.store(found) }
                     results.put((), at: place)
                 })

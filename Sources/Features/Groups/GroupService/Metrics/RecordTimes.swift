@@ -1,3 +1,5 @@
+import MartletBrokerCore
+
 /// The timestamps of the records that groups have to read next. Each lookup reads from a log. So a timestamp is kept as
 /// long as a group has this position, and the number of lookups for each response to `/metrics` is limited.
 struct RecordTimes: Sendable {
@@ -11,22 +13,22 @@ struct RecordTimes: Sendable {
         var end: Int64?
     }
 
-    private var lookups: [GroupLag.Place: Lookup] = [:]
+    private var lookups: [RecordLocation: Lookup] = [:]
     /// If there are more lookups than the limit allows: the index of the first one in the next round, so that each has
     /// its turn.
     private var turn = 0
 
     /// The timestamp in milliseconds since 1970; nil if unknown.
-    subscript(place: GroupLag.Place) -> Int64? {
+    subscript(place: RecordLocation) -> Int64? {
         guard let time = lookups[place]?.time, time >= 0 else { return nil }
         return time
     }
 
     /// Forgets timestamps that no group needs any more. Returns the places to look up, by shard.
-    mutating func plan(_ lags: [GroupLag], shardCount: Int) -> [[GroupLag.Place]] {
-        var kept: [GroupLag.Place: Lookup] = [:]
+    mutating func plan(_ lags: [GroupLag], shardCount: Int) -> [[RecordLocation]] {
+        var kept: [RecordLocation: Lookup] = [:]
         var missing: [GroupLag.Unread] = []
-        var seen: Set<GroupLag.Place> = []
+        var seen: Set<RecordLocation> = []
         for unread in lags.lazy.compactMap(\.unread) where seen.insert(unread.place).inserted {
             if let entry = lookups[unread.place], let time = entry.time, time >= 0 || entry.end == unread.end {
                 kept[unread.place] = entry
@@ -35,7 +37,7 @@ struct RecordTimes: Sendable {
             }
         }
         lookups = kept
-        var queries = Array(repeating: [GroupLag.Place](), count: shardCount)
+        var queries = Array(repeating: [RecordLocation](), count: shardCount)
         guard !missing.isEmpty else { return queries }
         let count = min(missing.count, RecordTimes.lookupLimit)
         for step in 0..<count {
@@ -47,7 +49,7 @@ struct RecordTimes: Sendable {
         return queries
     }
 
-    mutating func store(_ found: [GroupLag.Place: Int64]) {
+    mutating func store(_ found: [RecordLocation: Int64]) {
         for (place, time) in found {
             lookups[place] = Lookup(time: time, end: time >= 0 ? nil : lookups[place]?.end)
         }
