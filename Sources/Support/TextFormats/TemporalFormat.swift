@@ -7,7 +7,6 @@ package enum TemporalFormat: Sendable {
 
         var perSecond: Int { rawValue }
         package var perDay: Int { 86_400 * perSecond }
-        var fractionDigits: Int { String(perSecond).count - 1 }
     }
 
     case date
@@ -17,16 +16,35 @@ package enum TemporalFormat: Sendable {
     /// Microseconds since 1970.
     package static let instant = TemporalFormat.timestamp(.microseconds, isLocal: false)
 
+    /// Writes milliseconds since 1970 as `2026-11-25T20:45:56.192Z`, or as the number itself outside the years 0 to 9999.
+    package static func text(ofMilliseconds milliseconds: Int64) -> String {
+        TemporalFormat.timestamp(.milliseconds, isLocal: false).text(of: Int(milliseconds)) ?? String(milliseconds)
+    }
+
     /// Nil for a year outside 0 to 9999, or a time outside the day.
     package func text(of number: Int) -> String? {
+        var text: [UInt8] = []
+        text.reserveCapacity(32)
         switch self {
-        case .date: return Self.dateText(days: number)
-        case .time(let unit): return (0..<unit.perDay).contains(number) ? Self.timeText(number, unit) : nil
+        case .date:
+            guard let date = Self.writableDate(days: number) else { return nil }
+            text.append(date: date)
+        case .time(let unit):
+            guard (0..<unit.perDay).contains(number) else { return nil }
+            text.append(time: number, unit: unit)
         case .timestamp(let unit, let isLocal):
             var (days, time) = number.quotientAndRemainder(dividingBy: unit.perDay)
-            if time < 0 { (days, time) = (days - 1, time + unit.perDay) }
-            return Self.dateText(days: days).map { "\($0)T\(Self.timeText(time, unit))\(isLocal ? "" : "Z")" }
+            if time < 0 {
+                days -= 1
+                time += unit.perDay
+            }
+            guard let date = Self.writableDate(days: days) else { return nil }
+            text.append(date: date)
+            text.append(UInt8(ascii: "T"))
+            text.append(time: time, unit: unit)
+            if !isLocal { text.append(UInt8(ascii: "Z")) }
         }
+        return String(decoding: text, as: UTF8.self)
     }
 
     /// Nil if the text has another form, is finer than the unit, or is out of the type's range.
@@ -34,10 +52,10 @@ package enum TemporalFormat: Sendable {
         var scanner = DigitScanner(text)
         let number: Int?
         switch self {
-        case .date: number = Self.days(&scanner)
+        case .date: number = scanner.days()
         case .time(let unit): number = Self.time(&scanner, unit)
         case .timestamp(let unit, let isLocal):
-            guard let days = Self.days(&scanner), scanner.consume("Tt "), let time = Self.time(&scanner, unit),
+            guard let days = scanner.days(), scanner.consume("Tt "), let time = Self.time(&scanner, unit),
                 let offset = isLocal ? 0 : Self.offsetInSeconds(&scanner)
             else { return nil }
             number = Int(exactly: Int128(days) * Int128(unit.perDay) + Int128(time - offset * unit.perSecond))
@@ -45,28 +63,13 @@ package enum TemporalFormat: Sendable {
         return scanner.isAtEnd ? number : nil
     }
 
-    private static func dateText(days: Int) -> String? {
+    private static func writableDate(days: Int) -> CivilDate? {
         guard let date = CivilDate(daysSince1970: days), (0...9999).contains(date.year) else { return nil }
-        return
-            "\(String(date.year).zeroPadded(to: 4))-\(String(date.month).zeroPadded(to: 2))-\(String(date.day).zeroPadded(to: 2))"
-    }
-
-    private static func timeText(_ time: Int, _ unit: Unit) -> String {
-        let (seconds, fraction) = time.quotientAndRemainder(dividingBy: unit.perSecond)
-        let parts: [Int] = [seconds / 3600, seconds / 60 % 60, seconds % 60]
-        let clock = parts.map { String($0).zeroPadded(to: 2) }.joined(separator: ":")
-        return "\(clock).\(String(fraction).zeroPadded(to: unit.fractionDigits))"
-    }
-
-    private static func days(_ scanner: inout DigitScanner) -> Int? {
-        guard let year = scanner.number(digits: 4...4), scanner.consume("-"),
-            let month = scanner.number(below: 13), scanner.consume("-"), let day = scanner.number(below: 32)
-        else { return nil }
-        return CivilDate(year: year, month: month, day: day)?.daysSince1970
+        return date
     }
 
     private static func time(_ scanner: inout DigitScanner, _ unit: Unit) -> Int? {
-        guard let minutes = minutes(&scanner), scanner.consume(":"), let seconds = scanner.number(below: 60) else {
+        guard let minutes = scanner.minutes(), scanner.consume(":"), let seconds = scanner.number(below: 60) else {
             return nil
         }
         var time = (minutes * 60 + seconds) * unit.perSecond
@@ -80,15 +83,59 @@ package enum TemporalFormat: Sendable {
     }
 
     private static func offsetInSeconds(_ scanner: inout DigitScanner) -> Int? {
-        if scanner.consume("Zz") { return 0 }
-        guard let sign = scanner.sign(), let minutes = minutes(&scanner) else { return nil }
-        return sign * minutes * 60
+        scanner.consume("Zz") ? 0 : scanner.zoneOffsetMinutes().map { $0 * 60 }
+    }
+}
+
+extension DigitScanner {
+    /// Reads `YYYY-MM-DD`, and returns the days since 1970.
+    package mutating func days() -> Int? {
+        guard let year = number(digits: 4...4), consume("-"), let month = number(below: 13), consume("-"),
+            let day = number(below: 32)
+        else { return nil }
+        return CivilDate(year: year, month: month, day: day)?.daysSince1970
     }
 
-    /// Reads `HH:MM`.
-    private static func minutes(_ scanner: inout DigitScanner) -> Int? {
-        guard let hours = scanner.number(below: 24), scanner.consume(":") else { return nil }
-        return scanner.number(below: 60).map { hours * 60 + $0 }
+    /// Reads `HH:MM`, and returns the minutes since midnight.
+    package mutating func minutes() -> Int? {
+        guard let hours = number(below: 24), consume(":") else { return nil }
+        return number(below: 60).map { hours * 60 + $0 }
+    }
+
+    /// Reads `+HH:MM` or `-HH:MM`.
+    package mutating func zoneOffsetMinutes() -> Int? {
+        guard let sign = sign(), let minutes = minutes() else { return nil }
+        return sign * minutes
+    }
+}
+
+extension [UInt8] {
+    fileprivate mutating func append(date: CivilDate) {
+        append(digitsOf: date.year, below: 10_000)
+        append(UInt8(ascii: "-"))
+        append(digitsOf: date.month, below: 100)
+        append(UInt8(ascii: "-"))
+        append(digitsOf: date.day, below: 100)
+    }
+
+    fileprivate mutating func append(time: Int, unit: TemporalFormat.Unit) {
+        let (seconds, fraction) = time.quotientAndRemainder(dividingBy: unit.perSecond)
+        append(digitsOf: seconds / 3_600, below: 100)
+        append(UInt8(ascii: ":"))
+        append(digitsOf: seconds / 60 % 60, below: 100)
+        append(UInt8(ascii: ":"))
+        append(digitsOf: seconds % 60, below: 100)
+        append(UInt8(ascii: "."))
+        append(digitsOf: fraction, below: unit.perSecond)
+    }
+
+    /// Pads with zeros, so that all numbers below `limit`, a power of ten, have the same width.
+    private mutating func append(digitsOf number: Int, below limit: Int) {
+        var weight = limit / 10
+        while weight > 0 {
+            append(UInt8(ascii: "0") + UInt8(number / weight % 10))
+            weight /= 10
+        }
     }
 }
 
