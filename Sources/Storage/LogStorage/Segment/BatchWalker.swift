@@ -6,14 +6,10 @@ import MartletRecords
 ///
 /// It reads headers only, unless asked for a checksum, and steps over ranges that are known to be damaged.
 struct BatchWalker: ~Copyable {
-    private let file: any File
     private let mode: ReadMode
-    private let end: Int64
     private let damage: [DamagedRange]
     private let offsetLimit: Int64
-    private var window: MutableBuffer
-    private var windowStart: Int64 = 0
-    private var windowCount = 0
+    private var window: FileWindow
 
     /// Bytes to read for the next header: few behind a large batch, whose records are skipped, and a whole window
     /// behind a small one, since the next header is near.
@@ -40,15 +36,13 @@ struct BatchWalker: ~Copyable {
         _ file: any File, _ mode: ReadMode, from position: Int64, to end: Int64, expectedOffset: Int64,
         offsetLimit: Int64 = .max, skipping damage: [DamagedRange] = [], window: Int = BatchWalker.headerWindow
     ) {
-        self.file = file
         self.mode = mode
-        self.end = end
         self.damage = damage
         self.offsetLimit = offsetLimit
         self.position = position
         self.expectedOffset = expectedOffset
         batchExpectedOffset = expectedOffset
-        self.window = MutableBuffer(uninitializedCount: window)
+        self.window = FileWindow(file, end: end, size: window)
         headerReach = window
     }
 
@@ -57,7 +51,7 @@ struct BatchWalker: ~Copyable {
     /// one.
     mutating func next() throws(ReadFailure) -> RecordBatchHeader? {
         skipDamage()
-        guard position < end else { return nil }
+        guard position < window.end else { return nil }
         let header = try readHeader()
         if header.baseOffset > expectedOffset { try checkGap(before: header) }
         batchPosition = position
@@ -65,7 +59,7 @@ struct BatchWalker: ~Copyable {
         openChecksum = header.checksum
         position += Int64(header.totalSize)
         expectedOffset = header.nextOffset
-        headerReach = header.totalSize > BatchWalker.headerWindow ? BatchWalker.headerWindow : window.count
+        headerReach = header.totalSize > BatchWalker.headerWindow ? BatchWalker.headerWindow : window.size
         return header
     }
 
@@ -74,8 +68,8 @@ struct BatchWalker: ~Copyable {
     private mutating func checkGap(before header: RecordBatchHeader) throws(ReadFailure) {
         if header.nextOffset > offsetLimit { throw try misfit() }
         let behind = position + Int64(header.totalSize)
-        guard end - behind >= Int64(RecordBatchHeader.size) else { return }
-        let bytes = try load(RecordBatchHeader.size, at: behind, reach: headerReach)
+        guard window.end - behind >= Int64(RecordBatchHeader.size) else { return }
+        let bytes = try window.load(RecordBatchHeader.size, at: behind, reach: headerReach, mode: mode)
         guard let next = RecordBatchHeader(plausible: bytes), next.baseOffset < header.nextOffset,
             next.baseOffset >= expectedOffset
         else { return }
@@ -94,10 +88,10 @@ struct BatchWalker: ~Copyable {
     }
 
     private mutating func readHeader() throws(ReadFailure) -> RecordBatchHeader {
-        guard end - position >= Int64(RecordBatchHeader.size) else { throw try misfit() }
-        let bytes = try load(RecordBatchHeader.size, at: position, reach: headerReach)
+        guard window.end - position >= Int64(RecordBatchHeader.size) else { throw try misfit() }
+        let bytes = try window.load(RecordBatchHeader.size, at: position, reach: headerReach, mode: mode)
         guard bytes.count >= RecordBatchHeader.size, let header = RecordBatchHeader(plausible: bytes),
-            header.baseOffset >= expectedOffset, Int64(header.totalSize) <= end - position
+            header.baseOffset >= expectedOffset, Int64(header.totalSize) <= window.end - position
         else { throw try misfit() }
         return header
     }
@@ -121,28 +115,13 @@ struct BatchWalker: ~Copyable {
         var checksum: UInt32 = 0
         var next = batchPosition + Int64(RecordBatchHeader.checksummedFrom)
         while next < position {
-            let bytes = try load(1, at: next, reach: window.count)
+            let bytes = try window.load(1, at: next, reach: window.size, mode: mode)
             guard !bytes.isEmpty else { return false }
             let count = min(bytes.count, Int(position - next))
             checksum = CRC32C.extending(checksum, with: UnsafeRawBufferPointer(rebasing: bytes[..<count]))
             next += Int64(count)
         }
         return checksum == stated
-    }
-
-    /// At least `count` bytes from `start` on, and everything behind them in the window; fewer where the file ends. If
-    /// the window does not hold them, it is filled again with up to `reach` bytes.
-    private mutating func load(
-        _ count: Int, at start: Int64, reach: Int
-    ) throws(ReadFailure) -> UnsafeRawBufferPointer {
-        if start < windowStart || start + Int64(count) > windowStart + Int64(windowCount) {
-            let wanted = Int(min(Int64(reach), end - start))
-            let target = UnsafeMutableRawBufferPointer(rebasing: window.bytes[..<wanted])
-            windowCount = 0
-            windowCount = try file.read(into: target, at: start, mode)
-            windowStart = start
-        }
-        return UnsafeRawBufferPointer(rebasing: window.bytes[Int(start - windowStart)..<windowCount])
     }
 }
 
