@@ -80,6 +80,19 @@ public enum DeliverAtHeader {
     /// Returns the header's value for a time in milliseconds since 1970: its decimal digits.
     public static func value(for time: Int64) -> [UInt8] { Array(String(max(time, 0)).utf8) }
 
+    /// Returns when a record is due: at the end of its group's fixed delay or at its header's time, whichever is later.
+    /// Times are in milliseconds since 1970.
+    ///
+    /// - Parameters:
+    ///   - fixedDelayMs: counts from `timestamp` on. It does not apply to a record without one.
+    ///   - requested: the header's time; nil if there is none, or the group ignores it.
+    /// - Returns: nil if neither applies.
+    public static func dueTime(timestamp: Int64?, fixedDelayMs: Int64, requested: Int64?) -> Int64? {
+        guard fixedDelayMs > 0, let timestamp else { return requested }
+        let fixedEnd = min(timestamp, Int64.max - fixedDelayMs) + fixedDelayMs
+        return max(fixedEnd, requested ?? fixedEnd)
+    }
+
     /// Returns nil unless the value consists of 1 to 18 decimal digits.
     public static func time(in value: some Collection<UInt8>) -> Int64? {
         guard (1...18).contains(value.count) else { return nil }

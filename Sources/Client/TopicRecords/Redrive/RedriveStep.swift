@@ -195,10 +195,10 @@ final class RedriveStep {
     private func forecastInPlace(_ letter: DeadLetter) -> DeadLetter.State {
         let now = client.loop.wallClockMs
         let header = letter.record?.headers.last { $0.key.elementsEqual(DeliverAtHeader.name.utf8) }
-        let requestedTime = header?.value.flatMap(DeliverAtHeader.time) ?? 0
-        let waitsForHeader = group.allowsDelayHeaders && requestedTime > now
-        let waitsForFixedDelay = group.fixedDelayMs > 0 && (letter.originalTimestamp ?? 0) > now &- group.fixedDelayMs
-        guard waitsForHeader || waitsForFixedDelay else { return .sent }
+        let requested = group.allowsDelayHeaders ? header?.value.flatMap(DeliverAtHeader.time) : nil
+        let due = DeliverAtHeader.dueTime(
+            timestamp: letter.originalTimestamp, fixedDelayMs: group.fixedDelayMs, requested: requested)
+        guard let due, due > now else { return .sent }
         return .failed(ClientError(.broker(.invalidRequest), DeliverAtHeader.notDueMessage))
     }
 

@@ -1,4 +1,5 @@
 import MartletConfiguration
+import MartletKafkaMessages
 
 /// The settings by which a share group defers records: until their time, or until it is their turn in their key.
 public struct DeferralRules: Equatable, Sendable {
@@ -49,9 +50,9 @@ public struct DelayRules: Equatable, Sendable {
 
     /// The later of the fixed delay's end and the header's time, without any limit; nil for a record with neither.
     func dueTime(of record: ScannedRecord) -> Int64? {
-        let fixedEnd = fixed > 0 ? record.timestamp.map { $0 + fixed } : nil
-        guard longest > 0, case .at(let requested) = record.requestedTime else { return fixedEnd }
-        return max(fixedEnd ?? 0, requested)
+        var requested: Int64?
+        if longest > 0, case .at(let time) = record.requestedTime { requested = time }
+        return DeliverAtHeader.dueTime(timestamp: record.timestamp, fixedDelayMs: fixed, requested: requested)
     }
 
     func deliveryTime(of record: ScannedRecord) -> DeliveryTime {
