@@ -74,19 +74,10 @@ private struct GroupPositions {
         var details = GroupSummary.Details(memberCount: group.state == "Empty" ? 0 : memberCount)
         if group.type == "share" { details.deadCount = shares.values.sum { $0.details?.dead ?? 0 } }
         guard group.protocolType != GroupLock.protocolType else { return details }
-        details.hasUnknownLag = !topicsWithOffsets.isEmpty && lag(in: logs) == nil
         var lags: [UnreadRecord: Int64] = [:]
-        for (partition, progress) in shares {
-            let oldest = progress.details?.deferral?.lagStart ?? progress.start
-            lags[UnreadRecord(partition: partition, offset: oldest)] = progress.lag
-        }
-        for topic in offsets {
-            let extents = logs[topic.name]?.partitions
-            for row in topic.partitions where row.committedOffset >= 0 {
-                guard let end = extents?[row.partitionIndex]?.end, end > row.committedOffset else { continue }
-                let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
-                lags[UnreadRecord(partition: partition, offset: row.committedOffset)] = end - row.committedOffset
-            }
+        forEachLag(in: logs) { oldest, lag in
+            lags[oldest] = lag
+            if lag == nil { details.hasUnknownLag = true }
         }
         details.unread = lags.filter { $0.value > 0 }.sorted { $0.value > $1.value }.map(\.key)
         return details
@@ -95,18 +86,28 @@ private struct GroupPositions {
     private func lag(in logs: Logs) -> Int64? {
         guard !offsets.isEmpty || !shares.isEmpty else { return nil }
         var total: Int64 = 0
-        for progress in shares.values {
-            guard let lag = progress.lag else { return nil }
-            total &+= lag
+        var isKnown = true
+        forEachLag(in: logs) { _, lag in
+            if let lag { total &+= lag } else { isKnown = false }
+        }
+        return isKnown ? total : nil
+    }
+
+    /// Calls `body` for each partition in which the group has a position. The lag is nil if the log's end is unknown.
+    private func forEachLag(in logs: Logs, _ body: (_ oldest: UnreadRecord, _ lag: Int64?) -> Void) {
+        for (partition, progress) in shares {
+            let oldest = progress.details?.deferral?.lagStart ?? progress.start
+            body(UnreadRecord(partition: partition, offset: oldest), progress.lag)
         }
         for topic in offsets {
             let extents = logs[topic.name]?.partitions
             for row in topic.partitions where row.committedOffset >= 0 {
-                guard let extent = extents?[row.partitionIndex] else { return nil }
-                total &+= max(extent.end &- row.committedOffset, 0)
+                let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
+                let end = extents?[row.partitionIndex]?.end
+                let lag = end.map { max($0 &- row.committedOffset, 0) }
+                body(UnreadRecord(partition: partition, offset: row.committedOffset), lag)
             }
         }
-        return total
     }
 
     private func uncommitted(in logs: Logs) -> Int64? {
