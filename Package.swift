@@ -631,8 +631,8 @@ let cliTargets: [Target] = [
         "CLI/MartletCommands",
         [
             "AdminCore", "ArgumentParsing", "Benchmarking", "Bytes", "CommandSession", "Diagnostics", "KafkaClientCore",
-            "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "PlainText", "RecordStreams",
-            "ReferenceKafka", "Runtime", "ServerAdmin", "ServerEnvironment", "TopicRecords",
+            "KafkaConnections", "KafkaProtocol", "MartletConfiguration", "MartletTesting", "Metadata", "PlainText",
+            "RecordStreams", "ReferenceKafka", "Runtime", "ServerAdmin", "ServerEnvironment", "TopicRecords",
         ]),
 ]
 

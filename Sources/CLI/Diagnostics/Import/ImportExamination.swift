@@ -116,8 +116,7 @@ package final class ImportExamination {
         var request = MetadataRequest()
         (request.topics, request.allowAutoTopicCreation) = (nil, false)
         let keep = note(.rights, next) { (response: MetadataResponse) in
-            let (untold, read) = (Int32.min, Int32(1) << AclOperation.read.rawValue)
-            let refused = response.topics.filter { $0.topicAuthorizedOperations & (untold | read) == 0 }
+            let refused = response.topics.filter { !AuthorizedOperations($0.topicAuthorizedOperations).allows(.read) }
             self.facts.unreadableTopics = Set(refused.compactMap(\.name))
         }
         source.send(request, adapt: { $0.includeTopicAuthorizedOperations = $1 >= 8 }, completion: keep)

@@ -8,10 +8,6 @@ import MartletRecords
 /// Which records their topics would refuse, for a dry run. It knows the user's permission to write and, if the user may read a
 /// topic's settings, its size limits and its need for keys. It does not know schemas.
 struct RefusalForecast {
-    /// Bits of the authorized operations in a response (KIP-430).
-    private static let readBit: Int32 = 1 << 3
-    private static let unknownBit = Int32.min
-
     private var forbiddenTopics: Set<String> = []
     private var settings: [String: [DescribedSetting]] = [:]
 
@@ -34,7 +30,8 @@ struct RefusalForecast {
         request.groups = [group]
         request.includeAuthorizedOperations = true
         let described = orFail(completion) { (response: DescribeGroupsResponse) in
-            completion(.success(response.groups.allSatisfy { $0.authorizedOperations & (unknownBit | readBit) != 0 }))
+            let mayRead = response.groups.allSatisfy { AuthorizedOperations($0.authorizedOperations).allows(.read) }
+            completion(.success(mayRead))
         }
         // Version 6 has only an error for a group that does not exist yet.
         client.sendToCoordinator(

@@ -82,7 +82,7 @@ final class ClusterStateReader {
                     partitionCount: Int32(clamping: row.partitions.count),
                     replicationFactor: row.partitions.map(\.replicaNodes.count).min())
                 topic.isInternal = row.isInternal
-                topic.mayBeDeleted = AclOperation.delete.isAmong(authorized: row.topicAuthorizedOperations)
+                topic.mayBeDeleted = AuthorizedOperations(row.topicAuthorizedOperations).allows(.delete)
                 state.topics[name] = topic
             }
             completion(.success(()))
@@ -201,7 +201,7 @@ final class ClusterStateReader {
         var request = DescribeClusterRequest()
         request.includeClusterAuthorizedOperations = true
         let described = orFail(completion) { [self] (response: DescribeClusterResponse) in
-            state.mayAlterCluster = AclOperation.alter.isAmong(authorized: response.clusterAuthorizedOperations)
+            state.mayAlterCluster = AuthorizedOperations(response.clusterAuthorizedOperations).allows(.alter)
             completion(.success(()))
         }
         client.send(request, refusal: { $0.errorCode }, completion: described)
@@ -221,12 +221,5 @@ final class ClusterStateReader {
             if case .failure = result, declarations.users.isEmpty { return completion(.success(())) }
             described(result)
         }
-    }
-}
-
-extension AclOperation {
-    /// Whether the operation's bit is set (KIP-430). True if the broker has not told, which it says with `Int32.min`.
-    fileprivate func isAmong(authorized operations: Int32) -> Bool {
-        operations == .min || operations & (1 << Int32(rawValue)) != 0
     }
 }
