@@ -41,6 +41,15 @@ extension AclBinding {
 }
 
 extension Authorizer {
+    /// The warning for a new denial or a removed grant on brokers that do not enforce their rules.
+    public static let observeModeWarning = "nobody loses access while martlet.authorizer.mode is observe"
+
+    /// The warning for a new denial if its principal is a super user; nil for any other.
+    public func superUserWarning(denying principal: Principal) -> String? {
+        guard isSuperUser(Requester(principal, hosts: [])) else { return nil }
+        return "no denial applies to \(principal), who is among super.users"
+    }
+
     /// What still allows some of what a removed grant has allowed; nil if nothing is found. The user's groups are not known.
     public func remainingAccess(after removed: AclBinding) -> Ruling? {
         guard removed.permission == .allow else { return nil }

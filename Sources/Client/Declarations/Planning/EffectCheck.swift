@@ -62,11 +62,9 @@ struct EffectCheck {
         switch action {
         case .addRule(let rule) where rule.permission == .deny && !cluster.enforcesAcls,
             .removeRule(let rule) where rule.permission == .allow && !cluster.enforcesAcls:
-            return "nobody loses access while martlet.authorizer.mode is observe"
+            return Authorizer.observeModeWarning
         case .addRule(let rule) where rule.permission == .deny:
-            if cluster.authorizer.isSuperUser(Requester(rule.principal, hosts: [])) {
-                return "no denial applies to \(rule.principal), who is among super.users"
-            }
+            if let warning = cluster.authorizer.superUserWarning(denying: rule.principal) { return warning }
             guard let user = rule.principal.passwordUser.map({ Name($0) }), !declaredUsers.contains(user),
                 cluster.userNames?.contains(user) == false
             else { return nil }

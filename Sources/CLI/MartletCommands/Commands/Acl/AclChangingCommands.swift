@@ -65,10 +65,12 @@ struct AclDenyCommand: ParsableCommand {
     private func warnOfNoEffect(_ session: ClusterSession) {
         let principal = arguments.principal
         session.admin.acls.policy { result in
-            if case .success(let policy) = result, policy.authorizer.isSuperUser(Requester(principal, hosts: [])) {
-                session.terminal.warn("no denial applies to \(principal), who is among super.users")
+            if case .success(let policy) = result {
+                if let warning = policy.authorizer.superUserWarning(denying: principal) {
+                    session.terminal.warn(warning)
+                }
+                session.warnIfObserving(policy)
             }
-            if case .success(let policy) = result { session.warnIfObserving(policy) }
             session.noteIfUnknown(principal) { session.finish() }
         }
     }
@@ -176,7 +178,7 @@ struct AclSuggestCommand: ParsableCommand {
 
 extension ClusterSession {
     fileprivate func warnIfObserving(_ policy: AccessPolicy) {
-        if policy.isObserving { terminal.warn("nobody loses access while martlet.authorizer.mode is observe") }
+        if policy.isObserving { terminal.warn(Authorizer.observeModeWarning) }
     }
 
     /// Adds rules and prints them, or fails the command.
