@@ -34,3 +34,17 @@ public protocol SaslAuthority {
     /// Checks the first token of GSSAPI, which has the client's ticket.
     func accept(kerberosToken: [UInt8]) throws(SaslError) -> AcceptedTicket
 }
+
+/// The outcome of a client's first token, if its ticket is valid.
+public struct AcceptedTicket: Sendable {
+    let context: any SecurityContext
+    let identity: SaslIdentity
+    /// The server's proof of its own identity. It is empty unless the client has asked for mutual authentication.
+    let reply: [UInt8]
+
+    public init(context: any SecurityContext, identity: SaslIdentity, reply: [UInt8]) {
+        self.context = context
+        self.identity = identity
+        self.reply = reply
+    }
+}

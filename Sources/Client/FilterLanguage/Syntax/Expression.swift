@@ -29,38 +29,6 @@ enum RecordVariable: String, CaseIterable {
     case key, keyAsText, value, valueAsText, headers, partition, offset, timestamp, timestampMs
 }
 
-package enum Comparison: String {
-    case equal = "=="
-    case notEqual = "!="
-    case less = "<"
-    case lessOrEqual = "<="
-    case greater = ">"
-    case greaterOrEqual = ">="
-}
-
-package enum Arithmetic: String {
-    case add = "+"
-    case subtract = "-"
-    case multiply = "*"
-    case divide = "/"
-    case remainder = "%"
-}
-
-/// The functions of one argument.
-package enum Conversion: String, CaseIterable {
-    case size, int, double, string, timestamp, duration, lowerAscii, upperAscii
-
-    var makesTime: Bool { self == .timestamp || self == .duration }
-}
-
-package enum StringTest: String, CaseIterable {
-    case contains, startsWith, endsWith
-}
-
-package enum Quantifier: String, CaseIterable {
-    case exists, all
-}
-
 /// A field that an expression names, such as `value.items[*].sku`.
 struct FieldPath: Equatable, CustomStringConvertible {
     enum Step: Equatable {

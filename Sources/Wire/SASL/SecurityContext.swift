@@ -8,20 +8,6 @@ public protocol SecurityContext: AnyObject, Sendable {
     func close()
 }
 
-/// The outcome of a client's first token, if its ticket is valid.
-public struct AcceptedTicket: Sendable {
-    let context: any SecurityContext
-    let identity: SaslIdentity
-    /// The server's proof of its own identity. It is empty unless the client has asked for mutual authentication.
-    let reply: [UInt8]
-
-    public init(context: any SecurityContext, identity: SaslIdentity, reply: [UInt8]) {
-        self.context = context
-        self.identity = identity
-        self.reply = reply
-    }
-}
-
 /// The last two messages of GSSAPI, in which both ends agree on a security layer (RFC 4752, section 3.3).
 ///
 /// A message has a byte with a bit for each layer, and three bytes for the largest size of a protected message. Kafka's

@@ -263,3 +263,15 @@ extension UInt8 {
         }
     }
 }
+
+extension Operation {
+    /// Returns the result for operands to which this operation does not apply.
+    ///
+    /// An operand's own error is passed on. Otherwise an operand that is missing or null makes the result missing.
+    func failure(for first: Value, and second: Value? = nil) -> Value {
+        if let error = first.asError ?? second?.asError { return .error(error) }
+        guard let firstKind = first.kind else { return .missing }
+        if let second, second.kind == nil { return .missing }
+        return .error(.wrongType(self, firstKind, second?.kind))
+    }
+}

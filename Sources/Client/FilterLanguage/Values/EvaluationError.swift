@@ -77,16 +77,6 @@ extension EvaluationError.Operation {
         case .quantifier(let quantifier): "\(quantifier.rawValue)() does not apply to \(operands)"
         }
     }
-
-    /// Returns the result for operands to which this operation does not apply.
-    ///
-    /// An operand's own error is passed on. Otherwise an operand that is missing or null makes the result missing.
-    func failure(for first: Value, and second: Value? = nil) -> Value {
-        if let error = first.asError ?? second?.asError { return .error(error) }
-        guard let firstKind = first.kind else { return .missing }
-        if let second, second.kind == nil { return .missing }
-        return .error(.wrongType(self, firstKind, second?.kind))
-    }
 }
 
 typealias Operation = EvaluationError.Operation
