@@ -66,10 +66,10 @@ extension Controller {
     /// in sync. There is an outcome for each change, in the same order.
     public func alterPartitions(_ changes: [InSyncChange]) -> ControllerResult<[InSyncOutcome]> {
         var result = ControllerResult(reply: [InSyncOutcome]())
-        var changed: [PartitionID: PartitionState] = [:]
+        var changed: [PartitionKey: PartitionState] = [:]
         var rulesByTopic: [UUID: ElectionRules] = [:]
         for change in changes {
-            let id = PartitionID(topic: change.topicID, partition: change.partition)
+            let id = PartitionKey(topicID: change.topicID, partition: change.partition)
             guard let topic = image.topics[change.topicID] else {
                 result.reply.append(.refused(.unknownTopicId))
                 continue
@@ -120,9 +120,4 @@ extension Controller {
         guard broker.isActive || (replica.id == leader && !broker.isFenced) else { return false }
         return replica.epoch == .unknown || replica.epoch == broker.epoch
     }
-}
-
-private struct PartitionID: Hashable {
-    let topic: UUID
-    let partition: Int32
 }

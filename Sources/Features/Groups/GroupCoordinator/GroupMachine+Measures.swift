@@ -80,7 +80,7 @@ extension GroupMachine {
         guard let group = store.groups[name] else { return nil }
         var measured = MeasuredGroup(name: name, members: group.memberCount, partitions: [])
         for (key, state) in ShareStateManager(store: store, group: name).statesWithAddedPartitions {
-            guard let topic = store.image.topics[key.topic] else { continue }
+            guard let topic = store.image.topics[key.topicID] else { continue }
             var partition = MeasuredGroup.Partition(
                 topic: Name(topic.name), partition: key.partition, committed: state.startOffset)
             partition.backlog = MeasuredGroup.ShareBacklog(

@@ -63,7 +63,7 @@ public enum GroupRecord: CoordinatorRecord {
             return try pair(key, value, 0)
         case .sharePartition(let group, let partition, let value):
             var key = SharePartitionKey()
-            (key.groupId, key.topicId, key.partition) = (group.text, partition.topic, partition.partition)
+            (key.groupId, key.topicId, key.partition) = (group.text, partition.topicID, partition.partition)
             return try pair(key, value, 0)
         case .consumerPattern(let group, let pattern, let value):
             var key = ConsumerGroupRegularExpressionKey()
@@ -115,7 +115,7 @@ public enum GroupRecord: CoordinatorRecord {
         case SharePartitionKey.recordType:
             let key = try SharePartitionKey(from: &key, version: 0)
             return .sharePartition(
-                Name(key.groupId), TopicIDPartition(topic: key.topicId, partition: key.partition), try read(value))
+                Name(key.groupId), TopicIDPartition(topicID: key.topicId, partition: key.partition), try read(value))
         case LagChunkKey.recordType:
             let key = try LagChunkKey(from: &key)
             guard var value else { return .lagChunk(key, nil) }

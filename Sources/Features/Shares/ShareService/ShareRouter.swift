@@ -114,7 +114,7 @@ extension ShareGroupService {
         completion: @escaping (ShareStateResult) -> Void
     ) {
         guard let state = operation.state else { return completion(ShareStateResult(errorCode: .invalidRequest)) }
-        let partition = TopicIDPartition(topic: operation.topicId, partition: operation.partition)
+        let partition = TopicIDPartition(topicID: operation.topicId, partition: operation.partition)
         let command: ShareStateCommand
         if kind == .write {
             command = .write(partition, state)

@@ -109,7 +109,7 @@ extension CurrentAssignment {
         var waits = false
         for (topic, partitions) in target {
             for partition in partitions where !kept.contains(topic, partition) {
-                if goal.isFree(TopicIDPartition(topic: topic, partition: partition)) {
+                if goal.isFree(TopicIDPartition(topicID: topic, partition: partition)) {
                     result[topic, default: [:]][partition] = goal.epoch
                 } else {
                     waits = true

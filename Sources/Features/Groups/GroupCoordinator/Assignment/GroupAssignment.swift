@@ -104,7 +104,7 @@ struct GroupAssignment: Sendable, Equatable {
         return (targets[id] ?? [:]).contains { topic, partitions in
             partitions.contains { partition in
                 !current.assigned.contains(topic, partition)
-                    && holders[TopicIDPartition(topic: topic, partition: partition)] != nil
+                    && holders[TopicIDPartition(topicID: topic, partition: partition)] != nil
             }
         }
     }

@@ -8,10 +8,13 @@ typealias DatedPartitions = [UUID: [Int32: Int32]]
 
 /// One partition of a topic that is known by its id.
 public struct TopicIDPartition: Hashable, Sendable {
-    public var topic: UUID
-    public var partition: Int32
+    public let topicID: UUID
+    public let partition: Int32
 
-    public init(topic: UUID, partition: Int32) { (self.topic, self.partition) = (topic, partition) }
+    public init(topicID: UUID, partition: Int32) {
+        self.topicID = topicID
+        self.partition = partition
+    }
 }
 
 extension [UUID: Set<Int32>] {
@@ -41,7 +44,7 @@ extension [UUID: [Int32: Int32]] {
     var withoutEpochs: PartitionSet { mapValues { Set($0.keys) } }
 
     var each: [TopicIDPartition] {
-        flatMap { topic, partitions in partitions.keys.map { TopicIDPartition(topic: topic, partition: $0) } }
+        flatMap { topic, partitions in partitions.keys.map { TopicIDPartition(topicID: topic, partition: $0) } }
     }
 
     /// Separates the partitions that are in `kept` from the rest.

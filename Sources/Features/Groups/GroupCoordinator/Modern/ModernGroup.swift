@@ -123,7 +123,7 @@ struct ModernGroup: Sendable, Equatable {
             // The threads of a process share the directory of a task's state.
             let siblings = members.values.filter { $0.id != member.id && $0.processID == member.processID }
             return { task in
-                (task.topic.isOfStandbyTasks || assignment.isFree(task, for: member.id))
+                (task.topicID.isOfStandbyTasks || assignment.isFree(task, for: member.id))
                     && siblings.allSatisfy {
                         $0.epoch(of: task.activeTask) == nil && $0.epoch(of: task.standbyTask) == nil
                     }

@@ -25,7 +25,7 @@ extension ModernGroup {
 extension ModernMember {
     /// The epoch in which the member got a partition; nil if the member does not hold the partition.
     func epoch(of partition: TopicIDPartition) -> Int32? {
-        current.assigned[partition.topic]?[partition.partition]
-            ?? current.revoking[partition.topic]?[partition.partition]
+        current.assigned[partition.topicID]?[partition.partition]
+            ?? current.revoking[partition.topicID]?[partition.partition]
     }
 }

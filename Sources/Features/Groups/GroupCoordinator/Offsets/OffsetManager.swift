@@ -64,7 +64,7 @@ struct OffsetManager {
     ) -> Bool {
         let id = topic.topicId.isZero ? store.image.topics.id(of: topic.name) ?? .zero : topic.topicId
         let assigned = store.modernIfAny(request.group)?.topology?.activeTasks(reading: topic.name) ?? id
-        let given = late.epoch(of: TopicIDPartition(topic: assigned, partition: partition.partitionIndex))
+        let given = late.epoch(of: TopicIDPartition(topicID: assigned, partition: partition.partitionIndex))
         return given.map { $0 <= request.generationIdOrMemberEpoch } ?? false
     }
 

@@ -110,7 +110,7 @@ struct ShareStateManager {
         value.claim = effects.makeID()
         value.sequence = 0
         value.leaderEpoch = proposed.leaderEpoch
-        if states[partition] == nil { deletePredecessors(of: partition.topic, effects: &effects) }
+        if states[partition] == nil { deletePredecessors(of: partition.topicID, effects: &effects) }
         set(partition, to: value, effects: &effects)
         return value
     }
@@ -118,7 +118,7 @@ struct ShareStateManager {
     /// Deletes the states of these topics, and returns them.
     private func delete(_ topics: Set<UUID>, effects: inout Effects<GroupMachine>) -> ShareStates {
         for topic in topics { deletePredecessors(of: topic, effects: &effects) }
-        let deleted = states.filter { topics.contains($0.key.topic) }
+        let deleted = states.filter { topics.contains($0.key.topicID) }
         store.deleteShares(of: group, &effects, where: topics.contains)
         return deleted
     }
@@ -126,7 +126,7 @@ struct ShareStateManager {
     /// Applies the resets, and returns the states that were replaced.
     private func alter(_ resets: [ShareReset], effects: inout Effects<GroupMachine>) -> ShareStates {
         var replaced = ShareStates()
-        for (topic, resets) in Dictionary(grouping: resets, by: \.partition.topic) {
+        for (topic, resets) in Dictionary(grouping: resets, by: \.partition.topicID) {
             var originalCount = originalPartitionCount(of: topic)
             var added = statesOfAddedPartitions(in: [topic])
             if PlantedBug.resetForgetsAddedPartitions.isOn {
@@ -161,7 +161,7 @@ struct ShareStateManager {
         _ partition: TopicIDPartition, to value: SharePartitionValue?, effects: inout Effects<GroupMachine>
     ) {
         var value = value
-        if let name = store.image.topics[partition.topic]?.name { value?.topicName = name }
+        if let name = store.image.topics[partition.topicID]?.name { value?.topicName = name }
         store.write(.sharePartition(group, partition, value), &effects)
     }
 
@@ -179,7 +179,7 @@ struct ShareStateManager {
     /// Returns the state for a first claim. The leader has proposed a start by `share.auto.offset.reset`, which does
     /// not apply to an added partition.
     private func firstState(of partition: TopicIDPartition, proposed: SharePartitionValue) -> SharePartitionValue {
-        let originalCount = originalPartitionCount(of: partition.topic)
+        let originalCount = originalPartitionCount(of: partition.topicID)
         guard partition.partition < originalCount else { return stateOfAddedPartition(originalCount: originalCount) }
         var value = SharePartitionValue(startingAt: proposed.startOffset, logHistory: proposed.logHistory)
         value.partitionCount = originalCount
@@ -199,7 +199,7 @@ struct ShareStateManager {
         for topic in topics {
             let originalCount = originalPartitionCount(of: topic)
             for index in stride(from: max(originalCount, 0), to: partitionCount(of: topic), by: 1) {
-                let partition = TopicIDPartition(topic: topic, partition: index)
+                let partition = TopicIDPartition(topicID: topic, partition: index)
                 if states[partition] == nil { added[partition] = stateOfAddedPartition(originalCount: originalCount) }
             }
         }
@@ -218,7 +218,7 @@ struct ShareStateManager {
     private func anyState(of topic: UUID) -> SharePartitionValue? {
         let states = states
         for index in 0..<partitionCount(of: topic) {
-            if let state = states[TopicIDPartition(topic: topic, partition: index)] { return state }
+            if let state = states[TopicIDPartition(topicID: topic, partition: index)] { return state }
         }
         return nil
     }
@@ -237,7 +237,7 @@ struct ShareStateManager {
     /// The topics in which the group has a state, or that were made anew in place of such a topic.
     private var topics: Set<UUID> {
         let ids = states.compactMap { partition, state in
-            let topic = store.image.topics[partition.topic] ?? store.image.topics[state.topicName]
+            let topic = store.image.topics[partition.topicID] ?? store.image.topics[state.topicName]
             return topic?.id
         }
         return Set(ids)
@@ -249,7 +249,7 @@ struct ShareStateManager {
 
     /// The partition's epoch in this broker's metadata; nil if there is no such partition.
     private func leaderEpoch(of partition: TopicIDPartition) -> LeaderEpoch? {
-        let partitions = store.image.topics[partition.topic]?.partitions ?? []
+        let partitions = store.image.topics[partition.topicID]?.partitions ?? []
         let index = Int(partition.partition)
         return partitions.indices.contains(index) ? partitions[index].leaderEpoch : nil
     }

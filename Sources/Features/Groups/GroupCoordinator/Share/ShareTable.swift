@@ -46,7 +46,7 @@ extension GroupStore {
     func deleteShares(
         of group: Name, _ effects: inout Effects<GroupMachine>, where isDeleted: (_ topic: UUID) -> Bool = { _ in true }
     ) {
-        for partition in (shares.groups[group] ?? [:]).keys where isDeleted(partition.topic) {
+        for partition in (shares.groups[group] ?? [:]).keys where isDeleted(partition.topicID) {
             write(.sharePartition(group, partition, nil), &effects)
         }
     }
@@ -57,7 +57,7 @@ extension GroupStore {
         let now = effects.now.wall
         for (group, states) in shares.groups {
             effects.separate()
-            let orphans = states.filter { image.topics[$0.key.topic] == nil }
+            let orphans = states.filter { image.topics[$0.key.topicID] == nil }
             let newestFirst = orphans.sorted {
                 ($0.value.topicDeletionTime ?? now) > ($1.value.topicDeletionTime ?? now)
             }

@@ -23,15 +23,15 @@ struct StickyTaskAssignor {
         var assignor = StickyTaskAssignor(members, group.assignment)
         let tasks = subtopologies.indices.flatMap { index in
             (0..<configured.taskCount(of: subtopologies[index])).map {
-                TopicIDPartition(topic: UUID(subtopology: index), partition: $0)
+                TopicIDPartition(topicID: UUID(subtopology: index), partition: $0)
             }
         }
         assignor.place(tasks)
-        let standbys = tasks.filter { !subtopologies[$0.topic.subtopology].stateChangelogTopics.isEmpty }.map(
+        let standbys = tasks.filter { !subtopologies[$0.topicID.subtopology].stateChangelogTopics.isEmpty }.map(
             \.standbyTask)
         assignor.place(
             Array(repeatElement(standbys, count: min(standbyCount, Set(assignor.processes).count - 1)).joined()))
-        let targets = assignor.given.map { $0.reduce(into: PartitionSet()) { $0.insert($1.topic, $1.partition) } }
+        let targets = assignor.given.map { $0.reduce(into: PartitionSet()) { $0.insert($1.topicID, $1.partition) } }
         return Dictionary(uniqueKeysWithValues: zip(members.map(\.id), targets))
     }
 
@@ -41,7 +41,7 @@ struct StickyTaskAssignor {
             processLoads[member.processID, default: (0, 0)].members += 1
             for (topic, partitions) in assignment.targets[member.id] ?? [:] {
                 for partition in partitions {
-                    previous[TopicIDPartition(topic: topic, partition: partition), default: []].append(index)
+                    previous[TopicIDPartition(topicID: topic, partition: partition), default: []].append(index)
                 }
             }
         }
@@ -77,7 +77,7 @@ struct StickyTaskAssignor {
             }
             return !give(task, toOneOf: processes.indices.filter { warm.contains(processes[$0]) })
         }
-        for task in rest.sorted(by: { $0.topic < $1.topic }) {
+        for task in rest.sorted(by: { $0.topicID < $1.topicID }) {
             _ = give(task, toOneOf: Array(given.indices), withinQuota: false)
         }
     }

@@ -98,6 +98,8 @@ extension UUID {
 }
 
 extension TopicIDPartition {
-    var activeTask: Self { Self(topic: UUID(subtopology: topic.subtopology), partition: partition) }
-    var standbyTask: Self { Self(topic: UUID(subtopology: topic.subtopology, areStandby: true), partition: partition) }
+    var activeTask: Self { Self(topicID: UUID(subtopology: topicID.subtopology), partition: partition) }
+    var standbyTask: Self {
+        Self(topicID: UUID(subtopology: topicID.subtopology, areStandby: true), partition: partition)
+    }
 }

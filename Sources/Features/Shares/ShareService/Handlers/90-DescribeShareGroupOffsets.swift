@@ -92,7 +92,7 @@ struct DescribeShareGroupOffsetsHandler {
             completion(Topic(topicName: name, topicId: topicID, partitions: $0))
         }
         for (index, partition) in partitions.enumerated() {
-            guard let stored = states[TopicIDPartition(topic: topicID, partition: partition)] else {
+            guard let stored = states[TopicIDPartition(topicID: topicID, partition: partition)] else {
                 let row = Row(
                     partitionIndex: partition, startOffset: -1, errorCode: denial?.code ?? ErrorCode.none,
                     errorMessage: denial?.message)

@@ -32,7 +32,7 @@ enum AlterShareGroupOffsetsHandler {
                     rows.append(Row(partitionIndex: index, errorCode: error.code, errorMessage: error.message))
                     continue
                 }
-                offsets[TopicIDPartition(topic: topicID, partition: index)] = partition.startOffset
+                offsets[TopicIDPartition(topicID: topicID, partition: index)] = partition.startOffset
                 rows.append(Row(partitionIndex: index))
             }
             response.responses.append(Topic(topicName: topic.topicName, topicId: topicID, partitions: rows))

@@ -44,7 +44,7 @@ struct SeededGenerator: RandomNumberGenerator {
                 #expect(!partitions.isEmpty)
                 for partition in partitions {
                     #expect(partition >= 0 && partition < input.partitionCounts[topic] ?? 0)
-                    #expect(all.insert(TopicIDPartition(topic: topic, partition: partition)).inserted)
+                    #expect(all.insert(TopicIDPartition(topicID: topic, partition: partition)).inserted)
                 }
             }
         }

@@ -109,7 +109,7 @@ extension GroupBench {
                 var all: Set<TopicIDPartition> = []
                 for (topic, partitions) in clients.flatMap({ $0.owned }) {
                     for partition in partitions {
-                        let isNew = all.insert(TopicIDPartition(topic: topic, partition: partition)).inserted
+                        let isNew = all.insert(TopicIDPartition(topicID: topic, partition: partition)).inserted
                         #expect(isNew, "two members have a partition", sourceLocation: sourceLocation)
                     }
                 }

@@ -103,7 +103,8 @@ import Testing
             var doubles = 0
             for owned in ownership {
                 for (topic, partitions) in owned {
-                    for partition in partitions where !all.insert(.init(topic: topic, partition: partition)).inserted {
+                    for partition in partitions where !all.insert(.init(topicID: topic, partition: partition)).inserted
+                    {
                         doubles += 1
                     }
                 }

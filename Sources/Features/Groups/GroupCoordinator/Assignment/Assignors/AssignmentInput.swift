@@ -37,7 +37,7 @@ struct AssignmentInput {
             for (topic, partitions) in member.last.ordered where member.topics.contains(topic) {
                 let count = partitionCounts[topic] ?? 0
                 for partition in partitions where partition >= 0 && partition < count {
-                    let place = TopicIDPartition(topic: topic, partition: partition)
+                    let place = TopicIDPartition(topicID: topic, partition: partition)
                     if taken.insert(place).inserted { kept.append(place) }
                 }
             }
@@ -50,7 +50,7 @@ struct AssignmentInput {
         var targets: [Name: PartitionSet] = [:]
         for (member, partitions) in zip(members, given) {
             var target: PartitionSet = [:]
-            for place in partitions { target.insert(place.topic, place.partition) }
+            for place in partitions { target.insert(place.topicID, place.partition) }
             targets[member.id] = target
         }
         return targets

@@ -6,7 +6,7 @@ import MartletCollections
 extension UniformAssignor {
     static func assignHeterogeneous(_ input: AssignmentInput) -> [Name: PartitionSet] {
         var balance = Balance(input)
-        let open = Dictionary(grouping: unassigned(input, balance.given), by: \.topic)
+        let open = Dictionary(grouping: unassigned(input, balance.given), by: \.topicID)
         // Topics with few subscribers come first, since topics with many subscribers can even out the differences.
         let topics = input.orderedTopics.sorted {
             (balance.readers[$0]?.count ?? 0, $0) < (balance.readers[$1]?.count ?? 0, $1)
@@ -63,14 +63,14 @@ private struct Balance {
         // The heap returns the lowest load first. Negated counts make that the member with the most partitions.
         var richest = LoadHeap(
             readers.filter { place in
-                given[place].count > least + 1 && given[place].contains { $0.topic == topic }
+                given[place].count > least + 1 && given[place].contains { $0.topicID == topic }
             }.map { ($0, -given[$0].count) })
         guard !richest.isEmpty else { return false }
         var poorest = LoadHeap(readers.map { ($0, given[$0].count) })
         var hasMoved = false
         while let from = richest.pop(by: { -given[$0].count }), let to = poorest.pop(by: { given[$0].count }) {
             guard given[from].count - given[to].count > 1 else { break }
-            if let index = given[from].lastIndex(where: { $0.topic == topic }) {
+            if let index = given[from].lastIndex(where: { $0.topicID == topic }) {
                 given[to].append(given[from].remove(at: index))
                 hasMoved = true
                 richest.push(from, -given[from].count)

@@ -34,7 +34,7 @@ enum UniformAssignor {
     static func unassigned(_ input: AssignmentInput, _ given: [[TopicIDPartition]]) -> [TopicIDPartition] {
         let taken = Set(given.joined())
         return input.orderedTopics.flatMap { topic in
-            (0..<(input.partitionCounts[topic] ?? 0)).lazy.map { TopicIDPartition(topic: topic, partition: $0) }
+            (0..<(input.partitionCounts[topic] ?? 0)).lazy.map { TopicIDPartition(topicID: topic, partition: $0) }
                 .filter { !taken.contains($0) }
         }
     }
