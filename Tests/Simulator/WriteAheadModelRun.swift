@@ -9,7 +9,7 @@ import MartletWriteAheadLog
 /// order, which in a whole broker takes a rare coincidence.
 package struct WriteAheadModelRun: ModelRun {
     private static let partition = TopicPartition(topic: "t", partition: 0)
-    private static let id = PartitionKey(topicID: UUID(high: 1, low: 1), partition: 0)
+    private static let id = TopicIDPartition(topicID: UUID(high: 1, low: 1), partition: 0)
     private static let now: Int64 = 1_700_000_000_000
 
     private enum Request {

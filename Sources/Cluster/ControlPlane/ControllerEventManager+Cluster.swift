@@ -25,7 +25,7 @@ extension ControllerEventManager {
     /// Changes the in-sync replicas of partitions that this broker leads.
     ///
     /// - Parameter reply: gets the partitions for which the change was refused.
-    func changeInSyncReplicas(_ proposals: [InSyncProposal], _ reply: @escaping (Set<PartitionKey>) -> Void) {
+    func changeInSyncReplicas(_ proposals: [InSyncProposal], _ reply: @escaping (Set<TopicIDPartition>) -> Void) {
         decide { [self] controller, _ in
             let epoch = controller.image.brokers[nodeID]?.epoch ?? .unknown
             let result = controller.alterPartitions(
@@ -38,12 +38,12 @@ extension ControllerEventManager {
             return decision(result) { outcomes in
                 // If the outcome is unknown, nothing is certainly refused.
                 let refused = zip(proposals, outcomes ?? []).filter { if case .refused = $0.1 { true } else { false } }
-                reply(Set(refused.map { PartitionKey(topicID: $0.0.topicID, partition: $0.0.partition) }))
+                reply(Set(refused.map { TopicIDPartition(topicID: $0.0.topicID, partition: $0.0.partition) }))
             }
         }
     }
 
-    func leaveInSyncReplicas(_ partitions: [PartitionKey]) {
+    func leaveInSyncReplicas(_ partitions: [TopicIDPartition]) {
         decide { [nodeID] controller, _ in
             let places = partitions.map { (topicID: $0.topicID, partition: $0.partition) }
             return Decision(records: controller.leaveInSyncReplicas(nodeID, of: places).records) { _ in }

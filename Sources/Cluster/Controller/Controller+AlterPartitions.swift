@@ -66,10 +66,10 @@ extension Controller {
     /// in sync. There is an outcome for each change, in the same order.
     public func alterPartitions(_ changes: [InSyncChange]) -> ControllerResult<[InSyncOutcome]> {
         var result = ControllerResult(reply: [InSyncOutcome]())
-        var changed: [PartitionKey: PartitionState] = [:]
+        var changed: [TopicIDPartition: PartitionState] = [:]
         var rulesByTopic: [UUID: ElectionRules] = [:]
         for change in changes {
-            let id = PartitionKey(topicID: change.topicID, partition: change.partition)
+            let id = TopicIDPartition(topicID: change.topicID, partition: change.partition)
             guard let topic = image.topics[change.topicID] else {
                 result.reply.append(.refused(.unknownTopicId))
                 continue

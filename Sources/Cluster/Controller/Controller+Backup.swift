@@ -7,7 +7,7 @@ public import MartletMetadata
 
 /// A leader's request to replace the pointer of a partition.
 public struct PointerCommit: Sendable {
-    public let partition: PartitionKey
+    public let partition: TopicIDPartition
     public let leaderEpoch: LeaderEpoch
     /// The pointer from whose manifest the next one was made.
     public let previous: RemotePointer
@@ -16,7 +16,7 @@ public struct PointerCommit: Sendable {
     public let oldestRound: Int64
 
     public init(
-        partition: PartitionKey, leaderEpoch: LeaderEpoch, previous: RemotePointer, next: RemotePointer,
+        partition: TopicIDPartition, leaderEpoch: LeaderEpoch, previous: RemotePointer, next: RemotePointer,
         oldestRound: Int64
     ) {
         self.partition = partition
@@ -149,7 +149,7 @@ extension Controller {
     }
 
     /// Removes the pointers of partitions whose objects are missing, so that their leaders upload all records again.
-    public func resetPointers(of partitions: [PartitionKey], in store: StoreID) -> ControllerResult<Void> {
+    public func resetPointers(of partitions: [TopicIDPartition], in store: StoreID) -> ControllerResult<Void> {
         guard image.remote.store?.id == store else { return ControllerResult(reply: ()) }
         // A leader that has yet to recover has nothing to upload. A tiered one would give up its intact objects too.
         let served = partitions.filter { image.remote[$0].recovery == nil && !image.remote[$0].isTiered }
@@ -157,7 +157,7 @@ extension Controller {
         return ControllerResult(records: RemoteRecord.records(of: changes).map { .remote($0) }, reply: ())
     }
 
-    private func isCurrent(_ leaderEpoch: LeaderEpoch, of partition: PartitionKey) -> Bool {
+    private func isCurrent(_ leaderEpoch: LeaderEpoch, of partition: TopicIDPartition) -> Bool {
         image.topics[partition]?.leaderEpoch == leaderEpoch
     }
 }
@@ -167,7 +167,7 @@ extension Controller {
 extension Controller {
     /// Notes that a leader has found its log to lack records of the bucket. After a crash between the download and the
     /// abort markers, the log alone would no longer show that.
-    public func beginRecovery(of partition: PartitionKey, leaderEpoch: LeaderEpoch) -> ControllerResult<Void> {
+    public func beginRecovery(of partition: TopicIDPartition, leaderEpoch: LeaderEpoch) -> ControllerResult<Void> {
         guard image.remote.store != nil, isCurrent(leaderEpoch, of: partition) else {
             return ControllerResult(reply: ())
         }
@@ -179,7 +179,7 @@ extension Controller {
     /// - Parameter hasRecords: false if the leader has not downloaded them, because the topic's backup was turned off.
     ///   The pointer no longer fits the log then, and is removed.
     public func endRecovery(
-        of partition: PartitionKey, leaderEpoch: LeaderEpoch, hasRecords: Bool
+        of partition: TopicIDPartition, leaderEpoch: LeaderEpoch, hasRecords: Bool
     ) -> ControllerResult<Void> {
         var pointer = image.remote[partition]
         guard pointer.recovery != nil, isCurrent(leaderEpoch, of: partition) else { return ControllerResult(reply: ()) }
@@ -190,7 +190,7 @@ extension Controller {
 
     /// The records that give a partition its next state. After an unclean election, the new leader of a backed-up
     /// partition recovers from the bucket before it serves (compare KIP-704).
-    func records(changing partition: PartitionKey, from before: PartitionState, to next: PartitionState)
+    func records(changing partition: TopicIDPartition, from before: PartitionState, to next: PartitionState)
         -> [MetadataRecord]
     {
         let record = PartitionRecord(topicId: partition.topicID, partition: partition.partition, state: next)
@@ -201,7 +201,7 @@ extension Controller {
     }
 
     /// None if a recovery is pending already. Nobody has led the partition since that one was noted, so it still holds.
-    private func pendingRecoveryRecords(of partition: PartitionKey) -> [MetadataRecord] {
+    private func pendingRecoveryRecords(of partition: TopicIDPartition) -> [MetadataRecord] {
         var pointer = image.remote[partition]
         guard pointer.recovery == nil else { return [] }
         pointer.recovery = PendingRecovery(abortsTransactions: true)

@@ -65,7 +65,7 @@ extension Controller {
         var change = PartitionChange(topic.partitions[index])
         change.move(to: reassignment.replicas, directory: image.directory)
         guard let next = change.conclude(electionRules(of: topic.name), .preferred) else { return [] }
-        let key = PartitionKey(topicID: topic.id, partition: reassignment.partition.partition)
+        let key = TopicIDPartition(topicID: topic.id, partition: reassignment.partition.partition)
         return records(changing: key, from: change.before, to: next)
     }
 }

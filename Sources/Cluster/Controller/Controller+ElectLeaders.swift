@@ -67,7 +67,7 @@ extension Controller {
                 : ControllerError(
                     .eligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.")
         }
-        let key = PartitionKey(topicID: topic.id, partition: partition)
+        let key = TopicIDPartition(topicID: topic.id, partition: partition)
         records += self.records(changing: key, from: change.before, to: state)
         return nil
     }

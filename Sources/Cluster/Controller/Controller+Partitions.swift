@@ -34,7 +34,7 @@ extension Controller {
                 var partition = PartitionChange(state)
                 change(&partition, TopicPartition(topic: topic.name, partition: Int32(clamping: index)))
                 guard let next = partition.conclude(topicRules, election) else { continue }
-                let key = PartitionKey(topicID: topic.id, partition: Int32(clamping: index))
+                let key = TopicIDPartition(topicID: topic.id, partition: Int32(clamping: index))
                 records += self.records(changing: key, from: state, to: next)
                 if records.count >= limit { return records }
             }

@@ -69,7 +69,7 @@ extension Controller {
             }
         }
         guard let next = partition.conclude(rules) else { return [] }
-        let key = PartitionKey(topicID: topic.id, partition: wanted.partitionIndex)
+        let key = TopicIDPartition(topicID: topic.id, partition: wanted.partitionIndex)
         return records(changing: key, from: partition.before, to: next)
     }
 

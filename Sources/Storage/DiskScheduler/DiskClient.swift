@@ -5,7 +5,7 @@ public import MartletLogStorage
 /// The owner of a log whose writes and syncs the scheduler runs. It is notified of the outcome of each.
 public protocol DiskClient: AnyObject {
     var log: Log { get }
-    var key: PartitionKey { get }
+    var key: TopicIDPartition { get }
     /// The index of the log directory that holds the log.
     var directory: DirectoryIndex { get }
     /// Used by the scheduler alone: whether the client is in its list of logs to be written at the end of the tick.

@@ -122,7 +122,7 @@ public final class DiskScheduler {
 
     /// Whether a replay might write to a log of this id in the directory. No new log may get that id there until this
     /// is false.
-    public func hasLoggedWrites(of id: PartitionKey, in directory: DirectoryIndex) -> Bool {
+    public func hasLoggedWrites(of id: TopicIDPartition, in directory: DirectoryIndex) -> Bool {
         directories[directory.rawValue].writeAhead?.hasWrites(of: id) ?? false
     }
 

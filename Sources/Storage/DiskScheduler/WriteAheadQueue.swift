@@ -36,7 +36,7 @@ final class WriteAheadQueue {
     private var bytesInFlight = 0
     private var releasable: [any DiskClient] = []
     /// The clients whose logs have logged writes.
-    private var clients: [PartitionKey: any DiskClient] = [:]
+    private var clients: [TopicIDPartition: any DiskClient] = [:]
     private var hasFailed = false
     private var recentLogs = RecentLogs()
     private var background = BackgroundSyncs()
@@ -50,7 +50,7 @@ final class WriteAheadQueue {
     /// When the oldest request was sent that has no outcome yet.
     var oldestRequest: MonotonicTime? { inFlight.first?.start }
 
-    func hasWrites(of id: PartitionKey) -> Bool { clients[id] != nil }
+    func hasWrites(of id: TopicIDPartition) -> Bool { clients[id] != nil }
 
     func fail(_ error: FileError) {
         hasFailed = true

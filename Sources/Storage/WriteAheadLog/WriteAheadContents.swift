@@ -14,7 +14,7 @@ import MartletRecords
 /// | the newest | replayed | a torn end: nothing in it was acknowledged |
 public struct WriteAheadContents: Sendable {
     /// The writes that were not released, for each log in their order.
-    public private(set) var writes: [PartitionKey: [SegmentWrite]] = [:]
+    public private(set) var writes: [TopicIDPartition: [SegmentWrite]] = [:]
     /// The numbers of needed frames that are damaged or missing.
     public private(set) var damagedFrames: [Range<UInt64>] = []
     /// The bytes of the newest frame, if it is not whole.

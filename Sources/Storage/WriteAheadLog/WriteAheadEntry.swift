@@ -6,9 +6,9 @@ public import MartletBytes
 ///     release  2 | topic id 16 | partition 4 | end offset 8
 public enum WriteAheadEntry: Sendable {
     /// Batches that a replay puts into a segment.
-    case write(PartitionKey, SegmentWrite)
+    case write(TopicIDPartition, SegmentWrite)
     /// A replay leaves out the earlier writes of this log that end at or before the offset.
-    case release(PartitionKey, endOffset: Int64)
+    case release(TopicIDPartition, endOffset: Int64)
 
     /// Bytes of a write without its batches.
     public static let writeHeaderSize = 45
@@ -22,7 +22,7 @@ public enum WriteAheadEntry: Sendable {
     ///   - segment: the base offset of the segment.
     ///   - position: where the batches begin in the segment's file; below 2³¹.
     public static func beginWrite(
-        _ log: PartitionKey, endOffset: Int64, segment: Int64, position: Int64, length: Int,
+        _ log: TopicIDPartition, endOffset: Int64, segment: Int64, position: Int64, length: Int,
         into writer: inout ByteWriter
     ) {
         begin(writeKind, log, endOffset: endOffset, into: &writer)
@@ -31,11 +31,11 @@ public enum WriteAheadEntry: Sendable {
         writer.write(Int32(length))
     }
 
-    public static func writeRelease(_ log: PartitionKey, endOffset: Int64, into writer: inout ByteWriter) {
+    public static func writeRelease(_ log: TopicIDPartition, endOffset: Int64, into writer: inout ByteWriter) {
         begin(releaseKind, log, endOffset: endOffset, into: &writer)
     }
 
-    private static func begin(_ kind: UInt8, _ log: PartitionKey, endOffset: Int64, into writer: inout ByteWriter) {
+    private static func begin(_ kind: UInt8, _ log: TopicIDPartition, endOffset: Int64, into writer: inout ByteWriter) {
         writer.write(kind)
         writer.write(log.topicID)
         writer.write(log.partition)
@@ -57,7 +57,7 @@ public enum WriteAheadEntry: Sendable {
 
     private static func decode(_ cursor: inout ByteCursor, in payload: Slice) throws(DecodeError) -> WriteAheadEntry? {
         let kind = try cursor.uint8()
-        let log = PartitionKey(topicID: try cursor.uuid(), partition: try cursor.int32())
+        let log = TopicIDPartition(topicID: try cursor.uuid(), partition: try cursor.int32())
         let endOffset = try cursor.int64()
         if kind == releaseKind { return .release(log, endOffset: endOffset) }
         let segment = try cursor.int64()

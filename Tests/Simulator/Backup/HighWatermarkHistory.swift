@@ -15,11 +15,11 @@ struct HighWatermarkHistory: Sendable {
         let number: Int
     }
 
-    private var rises: [PartitionKey: [Rise]] = [:]
+    private var rises: [TopicIDPartition: [Rise]] = [:]
     private var count = 0
 
     mutating func observe(_ replica: Partition) {
-        let key = PartitionKey(topicID: replica.topicID, partition: replica.id.partition)
+        let key = TopicIDPartition(topicID: replica.topicID, partition: replica.id.partition)
         guard replica.highWatermark > rises[key]?.last?.highWatermark ?? 0 else { return }
         count += 1
         rises[key, default: []].append(Rise(highWatermark: replica.highWatermark, number: count))

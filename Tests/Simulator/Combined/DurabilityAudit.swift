@@ -7,13 +7,13 @@ import MartletReplication
 /// `ReplicaAudit` it allows logs that do not start at 0, have gaps, or belong to a topic that was made anew.
 /// It leaves out the one topic that allows unclean elections.
 struct DurabilityAudit: Sendable {
-    private var committed: [PartitionKey: Int64] = [:]
-    private var synced: [PartitionKey: [NodeID: Int64]] = [:]
+    private var committed: [TopicIDPartition: Int64] = [:]
+    private var synced: [TopicIDPartition: [NodeID: Int64]] = [:]
     /// Whether `check` may find something new.
     var hasChanges = false
 
     mutating func observe(_ replica: Partition) {
-        let key = PartitionKey(topicID: replica.topicID, partition: replica.id.partition)
+        let key = TopicIDPartition(topicID: replica.topicID, partition: replica.id.partition)
         let before = synced[key, default: [:]].updateValue(replica.log.durableOffset, forKey: replica.node)
         if before ?? 0 > replica.log.durableOffset { hasChanges = true }
         // An empty log has its high watermark wherever it was told to begin.
@@ -26,7 +26,7 @@ struct DurabilityAudit: Sendable {
         hasChanges = false
         for topic in image.topics.all where topic.name != SharePositionWorkload.topic {
             for (index, state) in topic.partitions.enumerated() {
-                let key = PartitionKey(topicID: topic.id, partition: Int32(index))
+                let key = TopicIDPartition(topicID: topic.id, partition: Int32(index))
                 for node in state.inSyncReplicas + state.eligibleLeaderReplicas {
                     let (has, needed) = (synced[key]?[node] ?? 0, committed[key] ?? 0)
                     guard has < needed else { continue }

@@ -119,7 +119,7 @@ private struct DeliveryHistory {
 private final class HTTPWorker: SessionlessReceiver {
     private struct Job {
         let name: String
-        let partition: PartitionKey
+        let partition: TopicIDPartition
         let offset: Int64
         let deliveryCount: Int
     }
@@ -186,7 +186,7 @@ private final class HTTPWorker: SessionlessReceiver {
         take.start(topic: topic)
     }
 
-    func add(_ record: ConsumedRecord, of partition: PartitionKey, deliveryCount: Int16) -> Bool {
+    func add(_ record: ConsumedRecord, of partition: TopicIDPartition, deliveryCount: Int16) -> Bool {
         guard responseBytesLeft > 0 else { return false }
         responseBytesLeft -= record.size
         let name = "\(topic)-\(partition.partition)@\(record.offset)"

@@ -54,7 +54,7 @@ extension GroupAdmin {
                 return completion(.failure(ClientError(.broker(.invalidRecordState), "the log has no such record")))
             }
             let topicID = client.metadata.topics[partition.topic]?.id ?? .zero
-            let key = PartitionKey(topicID: topicID, partition: partition.partition)
+            let key = TopicIDPartition(topicID: topicID, partition: partition.partition)
             let member = SessionlessMember(client: client, group: group)
             member.acknowledge([offset: .resolution(action)], in: key) { errors in
                 guard let error = errors[offset] else { return completion(.success(())) }

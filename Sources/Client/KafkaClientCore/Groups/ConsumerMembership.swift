@@ -8,10 +8,10 @@ struct ConsumerMembership {
     /// 0 while it is outside the group.
     private(set) var epoch: Int32 = 0
     /// What the coordinator wants it to read.
-    private var target: Set<PartitionKey> = []
-    private var owned: [PartitionKey: TopicPartition] = [:]
+    private var target: Set<TopicIDPartition> = []
+    private var owned: [TopicIDPartition: TopicPartition] = [:]
     /// What is being given up; nil if nothing is.
-    private var releasing: Set<PartitionKey>?
+    private var releasing: Set<TopicIDPartition>?
 
     init(id: String) { self.id = id }
 
@@ -22,7 +22,7 @@ struct ConsumerMembership {
     var needsMetadata: Bool { releasing == nil && owned.count < target.count }
 
     /// What a heartbeat reports as owned. It includes the target, which may be taken up while the heartbeat is on its way.
-    var claimed: Set<PartitionKey> { target.union(owned.keys).union(releasing ?? []) }
+    var claimed: Set<TopicIDPartition> { target.union(owned.keys).union(releasing ?? []) }
 
     /// Applies a response without an error.
     mutating func handle(_ response: ConsumerGroupHeartbeatResponse) {
@@ -30,7 +30,7 @@ struct ConsumerMembership {
         guard let assignment = response.assignment else { return }
         target = Set(
             assignment.topicPartitions.flatMap { topic in
-                topic.partitions.map { PartitionKey(topicID: topic.topicId, partition: $0) }
+                topic.partitions.map { TopicIDPartition(topicID: topic.topicId, partition: $0) }
             })
     }
 

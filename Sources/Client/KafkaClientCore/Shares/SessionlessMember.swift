@@ -29,14 +29,14 @@ package struct SessionlessMember {
     ///   - types: by offset.
     ///   - completion: gets the errors by offset.
     package func acknowledge(
-        _ types: [Int64: ShareAcknowledgement], in key: PartitionKey,
+        _ types: [Int64: ShareAcknowledgement], in key: TopicIDPartition,
         completion: @escaping ([Int64: ClientError]) -> Void
     ) {
         acknowledge(types, in: key, loadDeadline: client.loop.now + Self.loadTimeout, completion: completion)
     }
 
     private func acknowledge(
-        _ types: [Int64: ShareAcknowledgement], in key: PartitionKey, loadDeadline: MonotonicTime,
+        _ types: [Int64: ShareAcknowledgement], in key: TopicIDPartition, loadDeadline: MonotonicTime,
         completion: @escaping ([Int64: ClientError]) -> Void
     ) {
         func failAll(with error: ClientError) { completion(types.mapValues { _ in error }) }
@@ -64,7 +64,7 @@ package struct SessionlessMember {
 
     /// A leader applies all acknowledgements of a partition or none. Halving finds those that it refuses with few writes.
     private func acknowledgeInHalves(
-        _ types: [Int64: ShareAcknowledgement], in key: PartitionKey,
+        _ types: [Int64: ShareAcknowledgement], in key: TopicIDPartition,
         completion: @escaping ([Int64: ClientError]) -> Void
     ) {
         let middle = types.keys.sorted()[types.count / 2]

@@ -8,7 +8,7 @@ import MartletRecords
 /// The request of a worker that waits for records, and its response.
 package protocol SessionlessReceiver: AnyObject {
     /// Adds a record to the response. Returns false if that is full, which an empty one never is.
-    func add(_ record: ConsumedRecord, of partition: PartitionKey, deliveryCount: Int16) -> Bool
+    func add(_ record: ConsumedRecord, of partition: TopicIDPartition, deliveryCount: Int16) -> Bool
 
     /// Finds out whether the worker is still there, and may still get records. After false, `respond` is not called.
     func checkWorker(completion: @escaping (_ isWaiting: Bool) -> Void)
@@ -26,7 +26,7 @@ package protocol SessionlessReceiver: AnyObject {
 package final class SessionlessTake {
     private struct Leader {
         let node: Int32
-        let partitions: Set<PartitionKey>
+        let partitions: Set<TopicIDPartition>
     }
 
     /// With several leaders, each in turn is given so long to come up with records.
@@ -47,7 +47,7 @@ package final class SessionlessTake {
     /// It grows beyond `limit` while a leader hands out only gaps, so that a long run of them takes few requests.
     private var requestedOffsets: Int32
     /// The records in the response. All are from one fetch.
-    private var added: [(partition: PartitionKey, offset: Int64)] = []
+    private var added: [(partition: TopicIDPartition, offset: Int64)] = []
     private var acknowledgementError: ClientError?
 
     private var client: Client { member.client }
@@ -74,7 +74,7 @@ package final class SessionlessTake {
             return respondWithoutRecords(.failure(.topicDeleted(topic)))
         }
         for case (let node?, let partitions) in Dictionary(grouping: known.partitions, by: \.leader) {
-            let keys = partitions.map { PartitionKey(topicID: known.id, partition: $0.index) }
+            let keys = partitions.map { TopicIDPartition(topicID: known.id, partition: $0.index) }
             leaders.append(Leader(node: node, partitions: Set(keys)))
         }
         leaders.shuffle(using: &client.generator)
@@ -169,7 +169,7 @@ package final class SessionlessTake {
         }
     }
 
-    private func add(_ record: ConsumedRecord, of partition: PartitionKey, deliveryCount: Int16) -> Bool {
+    private func add(_ record: ConsumedRecord, of partition: TopicIDPartition, deliveryCount: Int16) -> Bool {
         guard added.count < limit, receiver.add(record, of: partition, deliveryCount: deliveryCount) else {
             return false
         }

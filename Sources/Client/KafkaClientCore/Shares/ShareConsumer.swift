@@ -105,7 +105,7 @@ package final class ShareConsumer {
 
     private func step() {
         isStepScheduled = false
-        var byLeader: [Int32: Set<PartitionKey>] = [:]
+        var byLeader: [Int32: Set<TopicIDPartition>] = [:]
         for key in member.assigned where demand > 0 && !isLeaving {
             guard let leader = client.partition(key).flatMap(client.metadata.leader)?.nodeId else {
                 client.refreshMetadata()

@@ -8,7 +8,7 @@ import MartletNetworking
 final class ShareGroupMember {
     let group: String
     let id: String
-    private(set) var assigned: [PartitionKey] = []
+    private(set) var assigned: [TopicIDPartition] = []
     private let client: Client
     private let topics: [String]
     private var epoch: Int32 = 0
@@ -59,7 +59,7 @@ final class ShareGroupMember {
             epoch = max(response.memberEpoch, 0)
             assigned =
                 response.assignment?.topicPartitions.flatMap { topic in
-                    topic.partitions.map { PartitionKey(topicID: topic.topicId, partition: $0) }
+                    topic.partitions.map { TopicIDPartition(topicID: topic.topicId, partition: $0) }
                 } ?? assigned
             backoff.reset()
             // The coordinator hands out partitions only in responses, so a member without any asks more often.

@@ -56,32 +56,35 @@ struct Acknowledgements {
         let acknowledgement: ShareAcknowledgement
     }
 
-    private var byOffset: [PartitionKey: [Int64: Batch]] = [:]
+    private var byOffset: [TopicIDPartition: [Int64: Batch]] = [:]
     private(set) var hasRenewal = false
     /// Whether one has a field that only ShareAcknowledge can express: it is a withdrawal, or has a reason.
     private(set) var hasOwnFields = false
 
     var isEmpty: Bool { byOffset.isEmpty }
-    var partitions: some Sequence<PartitionKey> { byOffset.keys }
+    var partitions: some Sequence<TopicIDPartition> { byOffset.keys }
 
-    mutating func add(_ acknowledgement: ShareAcknowledgement, _ offsets: ClosedRange<Int64>, in key: PartitionKey) {
+    mutating func add(_ acknowledgement: ShareAcknowledgement, _ offsets: ClosedRange<Int64>, in key: TopicIDPartition)
+    {
         byOffset[key, default: [:]][offsets.lowerBound] = Batch(offsets: offsets, acknowledgement: acknowledgement)
         if acknowledgement == .standard(.renew) { hasRenewal = true }
         if acknowledgement == .withdrawal || acknowledgement.reason != nil { hasOwnFields = true }
     }
 
-    mutating func add(_ type: AcknowledgeType, _ offsets: ClosedRange<Int64>, in key: PartitionKey) {
+    mutating func add(_ type: AcknowledgeType, _ offsets: ClosedRange<Int64>, in key: TopicIDPartition) {
         add(.standard(type), offsets, in: key)
     }
 
-    mutating func withdraw(_ offsets: ClosedRange<Int64>, in key: PartitionKey) { add(.withdrawal, offsets, in: key) }
+    mutating func withdraw(_ offsets: ClosedRange<Int64>, in key: TopicIDPartition) {
+        add(.withdrawal, offsets, in: key)
+    }
 
-    mutating func add(_ unused: UnusedOffsets, in key: PartitionKey) {
+    mutating func add(_ unused: UnusedOffsets, in key: TopicIDPartition) {
         for offsets in unused.gaps { add(.gap, offsets, in: key) }
         for offsets in unused.declined { withdraw(offsets, in: key) }
     }
 
-    fileprivate func batches(of key: PartitionKey) -> [Batch] {
+    fileprivate func batches(of key: TopicIDPartition) -> [Batch] {
         var batches: [Batch] = []
         for (first, next) in byOffset[key, default: [:]].sorted(by: { $0.key < $1.key }) {
             if let previous = batches.last, previous.offsets.upperBound == first &- 1,
@@ -106,7 +109,7 @@ struct UnusedOffsets {
 
 extension ShareFetchRequest {
     init(
-        group: String, member: String, adding added: Set<PartitionKey>,
+        group: String, member: String, adding added: Set<TopicIDPartition>,
         _ acknowledgements: Acknowledgements = Acknowledgements()
     ) {
         self.init()
@@ -131,7 +134,7 @@ extension ShareFetchRequest {
         }
     }
 
-    mutating func forget(_ keys: Set<PartitionKey>) {
+    mutating func forget(_ keys: Set<TopicIDPartition>) {
         forgottenTopicsData = Dictionary(grouping: keys, by: \.topicID).map {
             var topic = ForgottenTopic()
             (topic.topicId, topic.partitions) = ($0, $1.map(\.partition))
@@ -168,11 +171,11 @@ extension ShareAcknowledgeRequest {
 }
 
 extension ShareAcknowledgeResponse {
-    var errors: [PartitionKey: (code: ErrorCode, message: String?)] {
+    var errors: [TopicIDPartition: (code: ErrorCode, message: String?)] {
         let rows = responses.flatMap { topic in
             topic.partitions.map {
                 (
-                    PartitionKey(topicID: topic.topicId, partition: $0.partitionIndex),
+                    TopicIDPartition(topicID: topic.topicId, partition: $0.partitionIndex),
                     (code: $0.errorCode, message: $0.errorMessage)
                 )
             }
@@ -182,9 +185,9 @@ extension ShareAcknowledgeResponse {
 }
 
 extension ShareFetchResponse {
-    var rows: [(key: PartitionKey, row: PartitionData)] {
+    var rows: [(key: TopicIDPartition, row: PartitionData)] {
         responses.flatMap { topic in
-            topic.partitions.map { (PartitionKey(topicID: topic.topicId, partition: $0.partitionIndex), $0) }
+            topic.partitions.map { (TopicIDPartition(topicID: topic.topicId, partition: $0.partitionIndex), $0) }
         }
     }
 }
@@ -262,7 +265,7 @@ extension ClientError {
 }
 
 extension Client {
-    func partition(_ key: PartitionKey) -> TopicPartition? {
+    func partition(_ key: TopicIDPartition) -> TopicPartition? {
         metadata.topicName(key.topicID).map { TopicPartition(topic: $0, partition: key.partition) }
     }
 }

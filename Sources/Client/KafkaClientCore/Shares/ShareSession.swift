@@ -11,8 +11,8 @@ final class ShareSession {
     private let node: Int32
     private var backoff: Backoff
     private var (number, epoch) = (0, Int32(0))
-    private var partitions: Set<PartitionKey> = []
-    private var held: [PartitionKey: Set<Int64>] = [:]
+    private var partitions: Set<TopicIDPartition> = []
+    private var held: [TopicIDPartition: Set<Int64>] = [:]
     private var (unsent, sent) = (Acknowledgements(), Acknowledgements())
     /// Those that wait for `unsent`, and for `sent`.
     private var waiters: (unsent: [() -> Void], sent: [() -> Void]) = ([], [])
@@ -23,7 +23,7 @@ final class ShareSession {
 
     /// - Returns: false if the record is of an earlier session.
     func add(_ type: AcknowledgeType, _ receipt: ShareReceipt, reason: String?) -> Bool {
-        let key = PartitionKey(topicID: receipt.topicID, partition: receipt.partition.partition)
+        let key = TopicIDPartition(topicID: receipt.topicID, partition: receipt.partition.partition)
         guard receipt.session == number else { return false }
         guard held[key]?.contains(receipt.offset) == true else { return true }
         if type != .renew { held[key]?.remove(receipt.offset) }
@@ -32,7 +32,7 @@ final class ShareSession {
     }
 
     func withdraw(_ receipt: ShareReceipt) {
-        let key = PartitionKey(topicID: receipt.topicID, partition: receipt.partition.partition)
+        let key = TopicIDPartition(topicID: receipt.topicID, partition: receipt.partition.partition)
         guard receipt.session == number, held[key]?.contains(receipt.offset) == true else { return }
         held[key]?.remove(receipt.offset)
         unsent.withdraw(receipt.offset...receipt.offset, in: key)
@@ -50,7 +50,7 @@ final class ShareSession {
 
     func close(completion: @escaping () -> Void) { onClose = completion }
 
-    func step(fetching wanted: Set<PartitionKey>, _ consumer: ShareConsumer) {
+    func step(fetching wanted: Set<TopicIDPartition>, _ consumer: ShareConsumer) {
         guard !isBusy else { return }
         if epoch == 0, let closed = onClose.take() { return closed() }
         guard onClose != nil || !wanted.isEmpty || !unsent.isEmpty else { return }
@@ -77,7 +77,7 @@ final class ShareSession {
         }
     }
 
-    private func fetch(_ wanted: Set<PartitionKey>, _ consumer: ShareConsumer) {
+    private func fetch(_ wanted: Set<TopicIDPartition>, _ consumer: ShareConsumer) {
         var request = ShareFetchRequest(
             group: consumer.member.group, member: consumer.member.id, adding: wanted.subtracting(partitions), sent)
         request.forget(partitions.union(sent.partitions).subtracting(wanted))
@@ -103,7 +103,7 @@ final class ShareSession {
     }
 
     private func deliver(
-        _ row: ShareFetchResponse.PartitionData, of key: PartitionKey, _ fetchedAt: MonotonicTime,
+        _ row: ShareFetchResponse.PartitionData, of key: TopicIDPartition, _ fetchedAt: MonotonicTime,
         _ consumer: ShareConsumer
     ) {
         guard let partition = consumer.client.partition(key), row.errorCode != .none || !row.acquiredRecords.isEmpty
@@ -161,7 +161,7 @@ final class ShareSession {
         }
     }
 
-    private func settle(_ errors: [PartitionKey: (code: ErrorCode, message: String?)], _ consumer: ShareConsumer) {
+    private func settle(_ errors: [TopicIDPartition: (code: ErrorCode, message: String?)], _ consumer: ShareConsumer) {
         for key in sent.partitions { ClientError(acknowledging: errors[key]).map(consumer.lost) }
     }
 

@@ -225,7 +225,7 @@ final class RedriveStep {
         var actions: [Int64: ShareAcknowledgement] = [:]
         for record in requested { actions[record.offset] = .resolution(action(for: letters[record.indices[0]])) }
         let topicID = client.metadata.topics[partition.topic]?.id ?? .zero
-        let key = PartitionKey(topicID: topicID, partition: partition.partition)
+        let key = TopicIDPartition(topicID: topicID, partition: partition.partition)
         SessionlessMember(client: client, group: group.name).acknowledge(actions, in: key) { [self] errors in
             for record in requested {
                 switch errors[record.offset] {

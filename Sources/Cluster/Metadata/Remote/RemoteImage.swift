@@ -52,16 +52,16 @@ public struct RemoteImage: Sendable, Equatable {
     /// The sum of the sizes of all pointers, in bytes.
     public private(set) var size: Int64 = 0
     /// The partitions whose pointers have a pending recovery, with the sizes of these pointers.
-    public private(set) var recovering: PersistentMap<PartitionKey, Int64> = [:]
+    public private(set) var recovering: PersistentMap<TopicIDPartition, Int64> = [:]
     /// Lower producer ids were given out before the cluster was restored. They take part in no new transaction.
     public private(set) var firstProducerID: Int64 = 0
-    private var pointers: PersistentMap<PartitionKey, RemotePointer> = [:]
+    private var pointers: PersistentMap<TopicIDPartition, RemotePointer> = [:]
 
     /// nil unless the backup is running.
     public var store: RemoteStore? { if case .running(let store) = state { store } else { nil } }
 
     /// The pointer of a partition; an empty one if it has none.
-    public subscript(partition: PartitionKey) -> RemotePointer { pointers[partition] ?? RemotePointer() }
+    public subscript(partition: TopicIDPartition) -> RemotePointer { pointers[partition] ?? RemotePointer() }
 
     /// All pointers that are not empty, ordered by topic id and partition.
     public var sortedPointers: [PointerChange] {
@@ -98,7 +98,7 @@ public struct RemoteImage: Sendable, Equatable {
         size = 0
     }
 
-    private mutating func set(_ pointer: RemotePointer, of partition: PartitionKey) {
+    private mutating func set(_ pointer: RemotePointer, of partition: TopicIDPartition) {
         size &+= pointer.size &- self[partition].size
         pointers[partition] = pointer == RemotePointer() ? nil : pointer
         recovering[partition] = pointer.recovery == nil ? nil : pointer.size
@@ -114,14 +114,14 @@ public struct RemoteImage: Sendable, Equatable {
 }
 
 extension TopicImage {
-    public var partitionKeys: [PartitionKey] {
-        partitions.indices.map { PartitionKey(topicID: id, partition: Int32($0)) }
+    public var partitionKeys: [TopicIDPartition] {
+        partitions.indices.map { TopicIDPartition(topicID: id, partition: Int32($0)) }
     }
 }
 
 extension TopicsImage {
     /// The state of a partition; nil if it does not exist.
-    public subscript(partition: PartitionKey) -> PartitionState? {
+    public subscript(partition: TopicIDPartition) -> PartitionState? {
         guard let topic = self[partition.topicID], topic.partitions.indices.contains(Int(partition.partition)) else {
             return nil
         }
@@ -129,7 +129,7 @@ extension TopicsImage {
     }
 
     /// A partition's name for messages, such as `orders-3`. A topic that is gone is named by its id.
-    public func name(of partition: PartitionKey) -> String {
+    public func name(of partition: TopicIDPartition) -> String {
         let topic = self[partition.topicID]?.name ?? "\(partition.topicID)"
         return "\(topic)-\(partition.partition)"
     }

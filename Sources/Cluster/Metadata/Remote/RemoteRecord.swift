@@ -18,10 +18,10 @@ public enum RemoteRecord: Sendable, Equatable {
 
 /// A partition's next pointer. An empty pointer removes the present one.
 public struct PointerChange: Sendable, Equatable {
-    public var partition: PartitionKey
+    public var partition: TopicIDPartition
     public var pointer: RemotePointer
 
-    public init(_ partition: PartitionKey, to pointer: RemotePointer) {
+    public init(_ partition: TopicIDPartition, to pointer: RemotePointer) {
         self.partition = partition
         self.pointer = pointer
     }
@@ -148,7 +148,7 @@ extension PointerChange {
         let flags = Flags(rawValue: try cursor.uint8())
         let topicID = flags.contains(.hasTopicID) ? try cursor.uuid() : previous?.partition.topicID
         guard let topicID else { throw .unexpectedNull }
-        partition = PartitionKey(topicID: topicID, partition: try cursor.varint())
+        partition = TopicIDPartition(topicID: topicID, partition: try cursor.varint())
         pointer = RemotePointer()
         pointer.offsets = try cursor.offsets()
         pointer.lastEpoch = LeaderEpoch(try cursor.varint())

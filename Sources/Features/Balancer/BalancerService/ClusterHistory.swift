@@ -8,7 +8,7 @@ struct ClusterHistory: Sendable {
     /// When this broker began to watch.
     let startTime: Int64
     private var fencedSince: [NodeID: Int64] = [:]
-    private var movedAt: [PartitionKey: Int64] = [:]
+    private var movedAt: [TopicIDPartition: Int64] = [:]
 
     init(now: Int64) { startTime = now }
 
@@ -23,7 +23,7 @@ struct ClusterHistory: Sendable {
             guard let before = delta.base.topics[id], let after = delta.image.topics[id] else { continue }
             for (index, states) in zip(before.partitions, after.partitions).enumerated()
             where states.0.replicas != states.1.replicas {
-                movedAt[PartitionKey(topicID: id, partition: Int32(index))] = now
+                movedAt[TopicIDPartition(topicID: id, partition: Int32(index))] = now
             }
         }
     }
@@ -33,5 +33,5 @@ struct ClusterHistory: Sendable {
     /// Milliseconds; nil if the broker is not fenced.
     func timeFenced(_ broker: NodeID, now: Int64) -> Int64? { fencedSince[broker].map { now - $0 } }
 
-    func hasMoved(_ partition: PartitionKey) -> Bool { movedAt[partition] != nil }
+    func hasMoved(_ partition: TopicIDPartition) -> Bool { movedAt[partition] != nil }
 }

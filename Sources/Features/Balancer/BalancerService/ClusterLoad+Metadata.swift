@@ -26,7 +26,8 @@ extension ClusterLoad {
             firstIndex[topic.id] = partitions.count
             for (number, state) in topic.partitions.enumerated() {
                 var partition = Partition(TopicPartition(topic: topic.name, partition: Int32(number)), state: state)
-                partition.wasMovedRecently = history.hasMoved(PartitionKey(topicID: topic.id, partition: Int32(number)))
+                partition.wasMovedRecently = history.hasMoved(
+                    TopicIDPartition(topicID: topic.id, partition: Int32(number)))
                 partitions.append(partition)
             }
         }

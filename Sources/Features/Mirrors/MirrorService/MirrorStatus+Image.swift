@@ -26,7 +26,7 @@ extension MirrorStatus {
             let count = min(Int32(topic.partitions.count), mirrored.promotedPartitions ?? .max)
             let partitions = (0..<count).map { index in
                 MirroredPartitionStatus(
-                    PartitionKey(topicID: topic.id, partition: index),
+                    TopicIDPartition(topicID: topic.id, partition: index),
                     reported: reported[TopicPartition(topic: topic.name, partition: index)], topic: mirrored, in: image)
             }
             return MirroredTopicStatus(name: topic.name, sourceName: mirrored.sourceName, partitions: partitions)
@@ -54,7 +54,7 @@ extension MirrorStatus {
 
 extension MirroredPartitionStatus {
     /// Combines the leader's report with the metadata, which takes precedence.
-    init(_ key: PartitionKey, reported: MirroredPartitionStatus?, topic: MirroredTopic, in image: ClusterImage) {
+    init(_ key: TopicIDPartition, reported: MirroredPartitionStatus?, topic: MirroredTopic, in image: ClusterImage) {
         let checkpoint = image.mirrors.notes(of: key.topicID, key.partition)
         let mirrorState = image.mirrors.settings[topic.mirror]?[MirrorSettings.Key.state.rawValue]
         self = reported ?? MirroredPartitionStatus(problem: "its leader here is missing, or does not respond")

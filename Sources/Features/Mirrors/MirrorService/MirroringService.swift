@@ -25,7 +25,7 @@ package final class MirroringService: ShardService {
     let schemas: SchemaRegistryService
     let audit: AuditLogger
     let peers: Peers<MirroringService>
-    private(set) var partitions: [PartitionKey: MirroredPartition] = [:]
+    private(set) var partitions: [TopicIDPartition: MirroredPartition] = [:]
     /// One for each running mirror that has partitions here, by the mirror's name.
     private var fetchers: [String: MirrorFetcher] = [:]
     private var isRegroupingScheduled = false

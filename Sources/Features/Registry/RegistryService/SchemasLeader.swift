@@ -128,7 +128,7 @@ final class RemoteSchemasLeader: SchemasLeader {
     }
 
     func fetch(_ wanted: FetchPartition, completion: @escaping (FetchedSchemas) -> Void) {
-        reading.fetch(PartitionKey(topicID: term.topicID, partition: 0), wanted: wanted, deadline: deadline) {
+        reading.fetch(TopicIDPartition(topicID: term.topicID, partition: 0), wanted: wanted, deadline: deadline) {
             header, bytes in
             completion(FetchedSchemas(header: header) { bytes })
         }

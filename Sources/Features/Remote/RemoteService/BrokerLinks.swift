@@ -50,7 +50,7 @@ extension StepResponse {
         self.init(
             problem: response.errorCode == .none ? nil : response.errorMessage ?? "\(response.errorCode)",
             cuts: cuts.map { cut in
-                let key = PartitionKey(topicID: cut.topicId, partition: cut.partition)
+                let key = TopicIDPartition(topicID: cut.topicId, partition: cut.partition)
                 return ReportedCut(
                     partition: LedPartition(key: key, leaderEpoch: LeaderEpoch(cut.leaderEpoch)),
                     offsets: cut.startOffset..<cut.endOffset)

@@ -33,7 +33,7 @@ final class ShardChannel {
         send { work($0, reply) }
     }
 
-    func shard(of partition: PartitionKey) -> ShardIndex {
+    func shard(of partition: TopicIDPartition) -> ShardIndex {
         partitions.owner(of: partition.topicID, partition.partition)
     }
 }
@@ -105,11 +105,11 @@ extension RemoteError {
 
 /// The log of one attempt of a recovery, on its shard.
 final class ShardRecoveringLog: RecoveringLog {
-    private let key: PartitionKey
+    private let key: TopicIDPartition
     private let attempt: UInt64
     private let channel: ShardChannel
 
-    init(of key: PartitionKey, attempt: UInt64, channel: ShardChannel) {
+    init(of key: TopicIDPartition, attempt: UInt64, channel: ShardChannel) {
         self.key = key
         self.attempt = attempt
         self.channel = channel

@@ -26,8 +26,8 @@ final class ShardRecoveries {
     private let view: ClusterView
     private let loop: EventLoop
     private let peers: Peers<RemoteStorageService>
-    private var attempts: [PartitionKey: Attempt] = [:]
-    private var failures: [PartitionKey: String] = [:]
+    private var attempts: [TopicIDPartition: Attempt] = [:]
+    private var failures: [TopicIDPartition: String] = [:]
     private var nextNumber: UInt64 = 0
     private var hasEnded = false
     private var log = LimitedLogger(Logger(label: "remote"), limit: 10)
@@ -57,7 +57,7 @@ final class ShardRecoveries {
     }
 
     /// The partition of an attempt; nil if that was replaced, or the partition no longer recovers.
-    func partition(_ key: PartitionKey, ofAttempt number: UInt64) -> HostedPartition? {
+    func partition(_ key: TopicIDPartition, ofAttempt number: UInt64) -> HostedPartition? {
         guard let attempt = attempts[key], attempt.number == number, attempt.hosted.recovery.isActive,
             attempt.hosted.led == attempt.partition
         else { return nil }

@@ -32,7 +32,7 @@ final class ShardRemoteLogs {
 
     var cacheSize: Int { cache.size }
 
-    private func handle(_ event: BlockCache.Event, of key: PartitionKey) {
+    private func handle(_ event: BlockCache.Event, of key: TopicIDPartition) {
         guard let hosted = service.topics.hosted(key.topicID, key.partition) else { return }
         switch event {
         case .wake:

@@ -30,7 +30,7 @@ struct DeletionCheck {
         for (group, states) in groups {
             for (partition, state) in states where state.writeTimestamp < idleBefore {
                 if (firstIndex..<firstIndex + Self.statesPerRound).contains(idleCount) {
-                    let key = PartitionKey(topicID: partition.topic, partition: partition.partition)
+                    let key = TopicIDPartition(topicID: partition.topic, partition: partition.partition)
                     check(state, of: group, in: key, environment: environment)
                 }
                 idleCount += 1
@@ -40,7 +40,7 @@ struct DeletionCheck {
     }
 
     private func check(
-        _ state: SharePartitionValue, of group: Name, in key: PartitionKey, environment: ShareEnvironment
+        _ state: SharePartitionValue, of group: Name, in key: TopicIDPartition, environment: ShareEnvironment
     ) {
         guard environment.topics[key.topicID] != nil else { return }
         // A dead record that blocks its key stays in the state after its deletion, and keeps the start offset low.

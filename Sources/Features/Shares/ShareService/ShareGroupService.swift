@@ -105,7 +105,7 @@ package final class ShareGroupService: ShardService {
             case .failure(let error): completion(error)
             case .success(let replaced):
                 for partition in replaced.keys {
-                    let key = PartitionKey(topicID: partition.topic, partition: partition.partition)
+                    let key = TopicIDPartition(topicID: partition.topic, partition: partition.partition)
                     router.send(.checkClaim, group: Name(group), partition: key) { _ in }
                 }
                 completion(nil)
@@ -132,7 +132,7 @@ package final class ShareGroupService: ShardService {
         for (group, states) in storedStates {
             let hasDelays = environment.settings.rules(of: group).deferral.delays.isEnabled
             for (partition, state) in states {
-                let key = PartitionKey(topicID: partition.topic, partition: partition.partition)
+                let key = TopicIDPartition(topicID: partition.topic, partition: partition.partition)
                 if state.archivingCount == 0, state.scheduledCount == 0, !hasDelays {
                     guard comparisons < Self.comparisonsPerRound, hasNewLeader(key, since: state) else { continue }
                     comparisons += 1
@@ -142,7 +142,7 @@ package final class ShareGroupService: ShardService {
         }
     }
 
-    private func hasNewLeader(_ key: PartitionKey, since state: SharePartitionValue) -> Bool {
+    private func hasNewLeader(_ key: TopicIDPartition, since state: SharePartitionValue) -> Bool {
         guard let current = environment.topics[key.topicID]?.route(key.partition)?.state else { return false }
         let lastEpoch = max(state.leaderEpoch, state.effectiveLogHistory.leaderEpoch)
         return current.leader != .none && current.leaderEpoch.rawValue > lastEpoch

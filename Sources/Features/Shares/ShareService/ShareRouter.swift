@@ -64,7 +64,7 @@ final class ShareRouter {
 
     /// Makes one attempt at an operation. `completion` runs once, perhaps before this returns.
     func send(
-        _ kind: ShareStateOperationKind, group: Name, partition key: PartitionKey, payload: [UInt8] = [],
+        _ kind: ShareStateOperationKind, group: Name, partition key: TopicIDPartition, payload: [UInt8] = [],
         completion: @escaping (ShareStateResult) -> Void
     ) {
         let operation = ShareStateRequest.Operation(

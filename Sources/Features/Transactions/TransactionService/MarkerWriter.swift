@@ -76,7 +76,7 @@ final class MarkerWriter {
             completion(.unknownTopicOrPartition)
             return
         }
-        let key = PartitionKey(topicID: entry.id, partition: partition.partition)
+        let key = TopicIDPartition(topicID: entry.id, partition: partition.partition)
         peers.call(
             route.shard,
             { markers, reply in
@@ -85,7 +85,7 @@ final class MarkerWriter {
             completion: completion)
     }
 
-    private func writeHere(_ order: MarkerOrder, to key: PartitionKey, completion: @escaping (ErrorCode) -> Void) {
+    private func writeHere(_ order: MarkerOrder, to key: TopicIDPartition, completion: @escaping (ErrorCode) -> Void) {
         switch topics.served(key.topicID, key.partition) {
         case .failure(let refused):
             completion(refused.error)

@@ -158,7 +158,7 @@ extension TransactionCoordinatorService: TransactionalProduceHandler {
             let outcome = appender.append(records, of: batch, to: hosted)
             if let outcome { return .accepted(outcome) }
         case .shard(let owner):
-            let key = PartitionKey(topicID: topic.id, partition: partition)
+            let key = TopicIDPartition(topicID: topic.id, partition: partition)
             appender.append(records, of: batch, to: key, on: owner)
         case .broker, .nobody: return .unhandled
         }

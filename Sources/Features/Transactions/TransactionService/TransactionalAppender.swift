@@ -64,12 +64,14 @@ final class TransactionalAppender {
     }
 
     /// Appends a batch on another shard. The outcome is delivered through `ProduceOptions.report`.
-    func append(_ records: UnsafeMutableRawBufferPointer, of batch: Batch, to key: PartitionKey, on shard: ShardIndex) {
+    func append(
+        _ records: UnsafeMutableRawBufferPointer, of batch: Batch, to key: TopicIDPartition, on shard: ShardIndex
+    ) {
         let parcel = BufferParcel(copying: UnsafeRawBufferPointer(records))
         peers.send(shard) { appender in appender.appendForwarded(parcel, of: batch, to: key) }
     }
 
-    private func appendForwarded(_ parcel: BufferParcel, of batch: Batch, to key: PartitionKey) {
+    private func appendForwarded(_ parcel: BufferParcel, of batch: Batch, to key: TopicIDPartition) {
         switch host.topics.served(key.topicID, key.partition) {
         case .failure(let refused):
             let outcome = host.refuse(parcel, for: key, with: refused.error)

@@ -10,7 +10,7 @@ import MartletTransactionCoordinator
 
 /// One epoch of a producer in one partition.
 struct PartitionProducer: Hashable {
-    private let partition: PartitionKey
+    private let partition: TopicIDPartition
     private let producer: ProducerIDAndEpoch
 
     init(_ producer: ProducerIDAndEpoch, in hosted: HostedPartition) {

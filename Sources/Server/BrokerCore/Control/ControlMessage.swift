@@ -31,9 +31,9 @@ package enum ControlMessage: Sendable {
     case autoCreate([String], reply: @Sendable ([String: ErrorCode]) -> Void)
     /// Change the in-sync replicas of partitions that this broker leads. The reply has the partitions that were
     /// refused.
-    case changeInSyncReplicas([InSyncProposal], reply: @Sendable (Set<PartitionKey>) -> Void)
+    case changeInSyncReplicas([InSyncProposal], reply: @Sendable (Set<TopicIDPartition>) -> Void)
     /// Take this broker out of the in-sync replicas of partitions whose disk it cannot use.
-    case leaveInSyncReplicas([PartitionKey])
+    case leaveInSyncReplicas([TopicIDPartition])
     /// Allocate a block of producer IDs to a shard. The reply is nil if it could not be stored.
     case producerIDs(reply: @Sendable (Range<Int64>?) -> Void)
     /// Move the metadata into the etcd with this address, or with nil into a log directory of this broker. The reply

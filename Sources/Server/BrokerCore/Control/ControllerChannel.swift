@@ -65,12 +65,12 @@ package final class ControllerChannel {
     }
 
     /// Proposes changes of in-sync replicas. `completion` receives the partitions whose change was refused.
-    func changeInSyncReplicas(_ changes: [InSyncProposal], completion: @escaping (Set<PartitionKey>) -> Void) {
+    func changeInSyncReplicas(_ changes: [InSyncProposal], completion: @escaping (Set<TopicIDPartition>) -> Void) {
         control?.post(.changeInSyncReplicas(changes, reply: loop.expect(completion)))
     }
 
     /// Removes this broker from the in-sync replicas of partitions, where others are in sync.
-    func leaveInSyncReplicas(_ partitions: [PartitionKey]) { control?.post(.leaveInSyncReplicas(partitions)) }
+    func leaveInSyncReplicas(_ partitions: [TopicIDPartition]) { control?.post(.leaveInSyncReplicas(partitions)) }
 
     /// Turns a single broker into the first one of a cluster, or the last one of a cluster into a single broker.
     /// `completion` gets the reason if that fails.

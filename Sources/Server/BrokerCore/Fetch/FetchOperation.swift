@@ -149,7 +149,7 @@ final class FetchOperation: ParkedFetch {
             guard let pending = reader.read(into: &read.fetched, rack: request.rack) else { return nil }
             return .disk(pending, bytesBefore: bytesBefore)
         case .shard(let owner):
-            read.source = .shard(owner, PartitionKey(topicID: topicID, partition: wanted.index))
+            read.source = .shard(owner, TopicIDPartition(topicID: topicID, partition: wanted.index))
             return .shard(owner, topicID: topicID, budget: budget)
         }
         return nil

@@ -28,7 +28,7 @@ struct FetchLimits {
 struct PartitionRead {
     enum Source {
         case here(HostedPartition)
-        case shard(ShardIndex, PartitionKey)
+        case shard(ShardIndex, TopicIDPartition)
         /// The partition is not on this broker, or does not exist.
         case elsewhere
     }

@@ -21,11 +21,11 @@ extension PartitionFeed: PartitionPublisher {}
 
 /// Names what fetches of one kind wait for.
 struct RelayKey: Hashable, Sendable {
-    let partition: PartitionKey
+    let partition: TopicIDPartition
     /// Whether other brokers wait, and not consumers.
     let isForFollowers: Bool
 
-    init(partition: PartitionKey, options: FetchOptions) {
+    init(partition: TopicIDPartition, options: FetchOptions) {
         self.partition = partition
         isForFollowers = options.replicaID >= 0
     }

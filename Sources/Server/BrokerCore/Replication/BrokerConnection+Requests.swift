@@ -45,7 +45,7 @@ extension BrokerConnection {
 
     /// Fetches what one partition has now, as a consumer. Without a response the header has NETWORK_EXCEPTION.
     package func fetch(
-        _ key: PartitionKey, wanted: FetchPartition, deadline: MonotonicTime,
+        _ key: TopicIDPartition, wanted: FetchPartition, deadline: MonotonicTime,
         completion: @escaping (FetchResponsePartition, _ batches: [UInt8]) -> Void
     ) {
         let query = FetchQuery(partitions: [(key, wanted)])

@@ -89,9 +89,9 @@ struct FetchPlan {
     static let firstBackoff = Interval.milliseconds(10)
 
     private let settings: Settings
-    private var partitions: [PartitionKey: Followed] = [:]
+    private var partitions: [TopicIDPartition: Followed] = [:]
     /// Partitions that the next request has to name, or that leave the session with it.
-    private var changed: Set<PartitionKey> = []
+    private var changed: Set<TopicIDPartition> = []
     private var session = FetchSession()
 
     /// The number of the newest request.
@@ -104,7 +104,7 @@ struct FetchPlan {
     /// How many partitions store records of the newest response. Those of earlier responses hold up no further request.
     private var storingCount = 0
     /// When each waiting partition is fetched again.
-    private var retries: [PartitionKey: MonotonicTime] = [:]
+    private var retries: [TopicIDPartition: MonotonicTime] = [:]
     /// No time in `retries` is earlier than this.
     private var nextRetry = MonotonicTime.distantFuture
     /// Failures of whole requests in a row.
@@ -115,31 +115,31 @@ struct FetchPlan {
 
     var isEmpty: Bool { partitions.isEmpty }
 
-    func state(of key: PartitionKey) -> State? { partitions[key]?.state }
+    func state(of key: TopicIDPartition) -> State? { partitions[key]?.state }
 
     // MARK: Partitions
 
     /// Follows a partition, or goes on to follow it in a newer leader epoch.
     ///
     /// - Parameter isChanging: whether the log still stores or drops records. `logChanged` must follow then.
-    mutating func add(_ key: PartitionKey, isChanging: Bool) {
+    mutating func add(_ key: TopicIDPartition, isChanging: Bool) {
         remove(key)
         partitions[key] = Followed(state: .aligning, firstRequest: newestRequest + 1)
         if !isChanging { move(key, to: .fetching) }
     }
 
-    mutating func remove(_ key: PartitionKey) {
+    mutating func remove(_ key: TopicIDPartition) {
         guard let partition = partitions.removeValue(forKey: key) else { return }
         forget(partition.state, of: key)
         changed.insert(key)
     }
 
     /// The next request tells the leader where the follower's log starts.
-    mutating func logStartMoved(_ key: PartitionKey) {
+    mutating func logStartMoved(_ key: TopicIDPartition) {
         if partitions[key]?.state == .fetching { changed.insert(key) }
     }
 
-    private mutating func move(_ key: PartitionKey, to state: State) {
+    private mutating func move(_ key: TopicIDPartition, to state: State) {
         guard let index = partitions.index(forKey: key) else { return }
         let old = partitions.values[index]
         forget(old.state, of: key)
@@ -153,7 +153,7 @@ struct FetchPlan {
     }
 
     /// Takes a state that the partition leaves out of the counts and the retries.
-    private mutating func forget(_ state: State, of key: PartitionKey) {
+    private mutating func forget(_ state: State, of key: TopicIDPartition) {
         switch state {
         case .fetching: fetchingCount -= 1
         case .storing(let since): if since == newestRequest { storingCount -= 1 }
@@ -163,7 +163,7 @@ struct FetchPlan {
     }
 
     /// Backs off from fetching the partition.
-    mutating func failed(_ key: PartitionKey, at now: MonotonicTime) -> Instruction {
+    mutating func failed(_ key: TopicIDPartition, at now: MonotonicTime) -> Instruction {
         guard let known = partitions[key] else { return .nothing }
         pause(key, until: now + backoff(after: known.failures))
         partitions[key]?.failures = known.failures + 1
@@ -171,7 +171,7 @@ struct FetchPlan {
     }
 
     /// The partition is not fetched before this time.
-    mutating func pause(_ key: PartitionKey, until: MonotonicTime) {
+    mutating func pause(_ key: TopicIDPartition, until: MonotonicTime) {
         guard partitions[key] != nil else { return }
         move(key, to: .waiting)
         retries[key] = until
@@ -196,7 +196,7 @@ extension FetchPlan {
     /// Decides what to do now. To be called again after each change, until it says `wait`.
     ///
     /// - Parameter position: where the log of a partition stands.
-    mutating func next(at now: MonotonicTime, position: (PartitionKey) -> FollowPosition) -> Step {
+    mutating func next(at now: MonotonicTime, position: (TopicIDPartition) -> FollowPosition) -> Step {
         retry(at: now)
         switch requestState {
         case .idle:
@@ -214,7 +214,7 @@ extension FetchPlan {
         }
     }
 
-    private mutating func beginRequest(position: (PartitionKey) -> FollowPosition) -> FetchQuery {
+    private mutating func beginRequest(position: (TopicIDPartition) -> FollowPosition) -> FetchQuery {
         newestRequest += 1
         requestState = .inFlight
         storingCount = 0
@@ -225,7 +225,7 @@ extension FetchPlan {
         query.parameters.sessionId = session.id
         query.parameters.sessionEpoch = session.epoch
         var named = session.isNew ? Array(partitions.keys) : Array(changed)
-        named.sort(by: PartitionKey.areInOrder)
+        named.sort(by: TopicIDPartition.areInOrder)
         changed.removeAll(keepingCapacity: true)
         query.partitions.reserveCapacity(named.count)
         for key in named {
@@ -243,7 +243,7 @@ extension FetchPlan {
         return query
     }
 
-    private func row(for key: PartitionKey, at position: FollowPosition) -> FetchPartition {
+    private func row(for key: TopicIDPartition, at position: FollowPosition) -> FetchPartition {
         var wanted = FetchPartition(
             index: key.partition, fetchOffset: position.offset, partitionMaxBytes: settings.partitionMaximumBytes)
         wanted.currentLeaderEpoch = position.leaderEpoch.rawValue
@@ -279,7 +279,7 @@ extension FetchPlan {
     ///   - position: where the log stands.
     ///   - endOfEpoch: finds the largest epoch of the log that is not above another one, and its end.
     mutating func handlePartition(
-        _ response: FetchResponsePartition, key: PartitionKey, hasRecords: Bool, position: FollowPosition,
+        _ response: FetchResponsePartition, key: TopicIDPartition, hasRecords: Bool, position: FollowPosition,
         at now: MonotonicTime, endOfEpoch: (LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)?
     ) -> Instruction {
         guard let partition = partitions[key], partition.state == .fetching else { return .nothing }
@@ -329,7 +329,7 @@ extension FetchPlan {
     }
 
     private mutating func truncate(
-        _ key: PartitionKey, to offset: Int64, position: FollowPosition, at now: MonotonicTime
+        _ key: TopicIDPartition, to offset: Int64, position: FollowPosition, at now: MonotonicTime
     ) -> Instruction {
         // A truncation that removes nothing would bring the same response again, without any pause.
         guard offset >= 0, offset < position.offset else { return failed(key, at: now) }
@@ -339,7 +339,7 @@ extension FetchPlan {
 
     /// Decides how to continue after OFFSET_OUT_OF_RANGE, given that the leader's log reaches from `start` to `end`.
     mutating func handleOffsets(
-        _ key: PartitionKey, start: Int64, end: Int64, position: FollowPosition, at now: MonotonicTime
+        _ key: TopicIDPartition, start: Int64, end: Int64, position: FollowPosition, at now: MonotonicTime
     ) -> Instruction {
         guard partitions[key]?.state == .aligning else { return .nothing }
         // The leader has deleted the records that the follower needs next.
@@ -348,7 +348,7 @@ extension FetchPlan {
     }
 
     /// Resumes a partition whose log has stored its records or has been truncated; after a backoff if that failed.
-    mutating func logChanged(_ key: PartitionKey, hasSucceeded: Bool, at now: MonotonicTime) -> Instruction {
+    mutating func logChanged(_ key: TopicIDPartition, hasSucceeded: Bool, at now: MonotonicTime) -> Instruction {
         guard hasSucceeded else { return failed(key, at: now) }
         if partitions[key]?.failures != 0 { partitions[key]?.failures = 0 }
         move(key, to: .fetching)
@@ -356,9 +356,9 @@ extension FetchPlan {
     }
 }
 
-extension PartitionKey {
+extension TopicIDPartition {
     /// Orders partitions by topic ID, then by number.
-    static func areInOrder(_ left: PartitionKey, _ right: PartitionKey) -> Bool {
+    static func areInOrder(_ left: TopicIDPartition, _ right: TopicIDPartition) -> Bool {
         (left.topicID.high, left.topicID.low, left.partition) < (right.topicID.high, right.topicID.low, right.partition)
     }
 }

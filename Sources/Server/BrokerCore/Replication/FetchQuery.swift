@@ -11,9 +11,9 @@ package struct FetchQuery: Equatable {
 
     var parameters = FetchParameters()
     /// Sorted, so that the partitions of a topic follow one another.
-    var partitions: [(key: PartitionKey, wanted: FetchPartition)] = []
+    var partitions: [(key: TopicIDPartition, wanted: FetchPartition)] = []
     /// Partitions that leave the session; sorted too.
-    var forgotten: [PartitionKey] = []
+    var forgotten: [TopicIDPartition] = []
 
     package static func == (left: FetchQuery, right: FetchQuery) -> Bool {
         left.parameters == right.parameters && left.forgotten == right.forgotten

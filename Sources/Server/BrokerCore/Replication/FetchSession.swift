@@ -9,7 +9,7 @@ struct FetchSession {
     /// The epoch of the next request. With 0, the leader closes the session with `id` and opens another.
     private(set) var epoch: Int32 = 0
     /// The partitions that the leader has in the session.
-    var members: Set<PartitionKey> = []
+    var members: Set<TopicIDPartition> = []
 
     /// Whether the next request has to name every partition.
     var isNew: Bool { epoch == 0 }

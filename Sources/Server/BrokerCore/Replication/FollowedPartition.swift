@@ -33,7 +33,7 @@ protocol FollowedPartition {
 
 extension FollowedPartition {
     var followerPause: Interval { .zero }
-    var key: PartitionKey { PartitionKey(topicID: topicID, partition: id.partition) }
+    var key: TopicIDPartition { TopicIDPartition(topicID: topicID, partition: id.partition) }
 }
 
 /// A followed partition, and whether its log is being changed on behalf of a leader.
@@ -45,7 +45,7 @@ extension FollowedPartition {
 /// 3. The truncation ends. B counts on records that the follower does not have.
 final class FollowedReplica {
     let partition: any FollowedPartition
-    let key: PartitionKey
+    let key: TopicIDPartition
     /// Whether records are being stored, or the log is being truncated.
     private(set) var isChanging = false
     /// The fetcher of the present leader.

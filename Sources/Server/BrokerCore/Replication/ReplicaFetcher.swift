@@ -31,7 +31,7 @@ final class ReplicaFetcher {
     let environment: Environment
     private(set) var destination: Destination?
     var plan: FetchPlan
-    private var replicas: [PartitionKey: FollowedReplica] = [:]
+    private var replicas: [TopicIDPartition: FollowedReplica] = [:]
     private var connection: BrokerConnection?
     private var alarm: (timer: ClientTimer, at: MonotonicTime)?
     private var isStepDue = false
@@ -197,7 +197,7 @@ final class ReplicaFetcher {
         plan.handleResponse(sessionID: response.sessionId, at: now)
         for topic in response.topics {
             for partition in topic.partitions {
-                let key = PartitionKey(topicID: topic.topicId, partition: partition.header.index)
+                let key = TopicIDPartition(topicID: topic.topicId, partition: partition.header.index)
                 if let replica = replicas[key] { handle(partition, of: replica) }
             }
         }

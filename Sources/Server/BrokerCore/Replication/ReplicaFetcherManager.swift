@@ -11,7 +11,7 @@ final class ReplicaFetcherManager {
     private let listeners: InterBrokerListeners
     private var image = ClusterImage.empty
     /// Every replica that has been a follower, until it is closed.
-    private var replicas: [PartitionKey: FollowedReplica] = [:]
+    private var replicas: [TopicIDPartition: FollowedReplica] = [:]
     private(set) var fetchers: [NodeID: ReplicaFetcher] = [:]
     private var hasEnded = false
     let repairs: RepairManager

@@ -37,7 +37,7 @@ final class AuditTopic: AuditSink {
         guard let batch else {
             preconditionFailure("the queue keeps its batches small")
         }
-        let partition = PartitionKey(topicID: entry.id, partition: index)
+        let partition = TopicIDPartition(topicID: entry.id, partition: index)
         if route.leader == topics.nodeID {
             append(batch, to: partition, on: route.shard, completion: done)
         } else {
@@ -46,7 +46,7 @@ final class AuditTopic: AuditSink {
     }
 
     private func append(
-        _ batch: Buffer, to partition: PartitionKey, on owner: ShardIndex, completion: @escaping (ErrorCode) -> Void
+        _ batch: Buffer, to partition: TopicIDPartition, on owner: ShardIndex, completion: @escaping (ErrorCode) -> Void
     ) {
         let shards = shard.mesh.peers { $0 }
         shards.call(
@@ -62,7 +62,7 @@ final class AuditTopic: AuditSink {
     }
 
     private func send(
-        _ batch: Buffer, to partition: PartitionKey, on leader: NodeID, completion: @escaping (ErrorCode) -> Void
+        _ batch: Buffer, to partition: TopicIDPartition, on leader: NodeID, completion: @escaping (ErrorCode) -> Void
     ) {
         guard let connection = connections.connection(to: shard.view.image.brokers[leader]) else {
             completion(.leaderNotAvailable)

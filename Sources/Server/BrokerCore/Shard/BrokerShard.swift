@@ -189,7 +189,7 @@ extension BrokerShard: PartitionEvents {
         }
     }
 
-    package func leave(_ partitions: [PartitionKey]) { controllerChannel.leaveInSyncReplicas(partitions) }
+    package func leave(_ partitions: [TopicIDPartition]) { controllerChannel.leaveInSyncReplicas(partitions) }
 
     package func appended(
         _ token: AcknowledgementToken, outcome: ProducedPartition, topicID: UUID, expectsResponse: Bool

@@ -12,7 +12,7 @@ extension Log {
     public var hasUnloggedWrites: Bool { syncState.writeAhead.loggedEnd(from: durableOffset) < writtenOffset }
 
     /// Encodes the next write as an entry, whose last `nextWriteBytes` bytes are its batches. Returns their offsets.
-    public func encodeNextWrite(as id: PartitionKey, into writer: inout ByteWriter) -> Range<Int64> {
+    public func encodeNextWrite(as id: TopicIDPartition, into writer: inout ByteWriter) -> Range<Int64> {
         let offsets = nextWriteOffsets
         WriteAheadEntry.beginWrite(
             id, endOffset: offsets.upperBound, segment: staged[0].segment, position: staged[0].position,

@@ -40,7 +40,7 @@ public struct WriteAheadReplay {
         var segments: [(path: String, writes: [SegmentWrite], recoveryPoint: Int64)] = []
         for found in partitions {
             guard let topicID = found.topicID,
-                let writes = contents.writes[PartitionKey(topicID: topicID, partition: found.partition.partition)]
+                let writes = contents.writes[TopicIDPartition(topicID: topicID, partition: found.partition.partition)]
             else { continue }
             for (segment, writes) in Dictionary(grouping: writes, by: \.segment) {
                 segments.append(

@@ -17,9 +17,9 @@ final class Compactor {
     private let topics: TopicTable
     private let home: Peers<TopicTable>
     private var running: [DirectoryIndex: RunningCompaction] = [:]
-    private var uncleanable: Set<PartitionKey> = []
+    private var uncleanable: Set<TopicIDPartition> = []
     /// The callbacks that wait for the end of a partition's compaction.
-    private var waiting: [PartitionKey: [() -> Void]] = [:]
+    private var waiting: [TopicIDPartition: [() -> Void]] = [:]
     private var isStopped = false
     private var statistics = CompactionReport()
     private var random = ProcessRandomNumberGenerator()
@@ -49,7 +49,7 @@ final class Compactor {
     var isIdle: Bool { running.isEmpty }
 
     /// Ends the compaction of a partition's log, and runs `action` when there is none.
-    func end(_ key: PartitionKey, completion action: @escaping () -> Void) {
+    func end(_ key: TopicIDPartition, completion action: @escaping () -> Void) {
         uncleanable.remove(key)
         guard let compaction = running.values.first(where: { $0.key == key }) else { return action() }
         compaction.stop()

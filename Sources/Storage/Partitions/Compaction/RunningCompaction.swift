@@ -7,7 +7,7 @@ import Synchronization
 /// A compaction in progress, shared by the shard and the compacting thread. It enforces the rate limit, stops when it
 /// is cancelled, and has the shard apply its changes to the log.
 final class RunningCompaction: CompactionHost, Sendable {
-    let key: PartitionKey
+    let key: TopicIDPartition
     private let home: Peers<TopicTable>.Sender
     private let bytesPerSecond: Double?
     private let start = MonotonicTime.current()
@@ -18,7 +18,7 @@ final class RunningCompaction: CompactionHost, Sendable {
     private static let pollInterval = Interval.milliseconds(50)
 
     /// - Parameter home: reaches the shard that has the log.
-    init(_ key: PartitionKey, home: @escaping Peers<TopicTable>.Sender, bytesPerSecond: Double?) {
+    init(_ key: TopicIDPartition, home: @escaping Peers<TopicTable>.Sender, bytesPerSecond: Double?) {
         self.key = key
         self.home = home
         self.bytesPerSecond = bytesPerSecond

@@ -7,7 +7,7 @@ public struct NameClaim: Sendable {
     public let id: TopicPartition
     public let topicID: UUID
 
-    var key: PartitionKey { PartitionKey(topicID: topicID, partition: id.partition) }
+    var key: TopicIDPartition { TopicIDPartition(topicID: topicID, partition: id.partition) }
 }
 
 /// The outcome of claims. One that is delayed is granted later.

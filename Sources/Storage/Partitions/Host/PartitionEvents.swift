@@ -24,7 +24,7 @@ public protocol PartitionEvents: AnyObject {
     /// Partitions that this broker leads are to have other in-sync replicas. `ReplicaRoles.proposalsEnded` must follow.
     func propose(_ changes: [InSyncProposal])
     /// The disk of these partitions cannot be used: other brokers are to take over. Called repeatedly until they have.
-    func leave(_ partitions: [PartitionKey])
+    func leave(_ partitions: [TopicIDPartition])
     /// A batch was committed, or failed.
     func acknowledged(_ acknowledgement: Acknowledgement)
 }

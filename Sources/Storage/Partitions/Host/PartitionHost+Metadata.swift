@@ -50,7 +50,7 @@ extension PartitionHost {
             }
             guard owner == peers.index else { continue }
             let id = TopicPartition(topic: topic.name, partition: partition)
-            let key = PartitionKey(topicID: topic.id, partition: partition)
+            let key = TopicIDPartition(topicID: topic.id, partition: partition)
             let present = roster[key]
             if !state.replicas.contains(environment.nodeID) {
                 if environment.directory(of: id, topicID: topic.id) != nil { roster.movedAway.insert(key) }
@@ -114,7 +114,7 @@ extension PartitionHost {
         guard let entry = topics.remove(id) else { return }
         series.remove(entry.metrics)
         for index in entry.partitions.indices {
-            let key = PartitionKey(topicID: id, partition: Int32(index))
+            let key = TopicIDPartition(topicID: id, partition: Int32(index))
             roster.movedAway.remove(key)
             roster.preferredDirectories[key] = nil
             if let partition = roster[key] { remove(partition, of: entry, rest) }

@@ -102,7 +102,7 @@ public final class PartitionHost {
     public var refusedBatches: RefusedBatches { resources.refusedBatches }
 
     /// Refuses a batch that another shard has passed on, because this one does not serve its partition now.
-    public func refuse(_ parcel: BufferParcel, for key: PartitionKey, with error: ErrorCode) -> ProducedPartition {
+    public func refuse(_ parcel: BufferParcel, for key: TopicIDPartition, with error: ErrorCode) -> ProducedPartition {
         let records = resources.outcomes.keep(parcel)
         refusedBatches.add(records, topic: .id(key.topicID), partition: key.partition)
         return ProducedPartition(index: key.partition, error: error)
@@ -124,7 +124,7 @@ public final class PartitionHost {
             case .success(let hosted):
                 options.report(hosted.appender.append(parcel, options), topicID: topicID, from: host)
             case .failure(let refused):
-                let key = PartitionKey(topicID: topicID, partition: partition)
+                let key = TopicIDPartition(topicID: topicID, partition: partition)
                 options.report(host.refuse(parcel, for: key, with: refused.error), topicID: topicID, from: host)
             }
         }

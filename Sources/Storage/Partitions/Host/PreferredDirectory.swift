@@ -7,7 +7,7 @@ public enum PreferredDirectory {
     /// that does not exist, or that the broker has.
     public static func set(_ directory: DirectoryIndex, for id: TopicPartition, on host: PartitionHost) {
         guard let entry = host.topics[id.topic], let route = entry.route(id.partition) else { return }
-        let key = PartitionKey(topicID: entry.id, partition: id.partition)
+        let key = TopicIDPartition(topicID: entry.id, partition: id.partition)
         host.peers.send(route.shard) { owner in
             guard owner.topics[key.topicID] != nil, owner.roster[key]?.isDeleted ?? true else { return }
             owner.roster.preferredDirectories[key] = directory

@@ -42,14 +42,14 @@ extension ReplicaRoles {
 
     /// The partitions that have this broker in sync, although their directories are unusable or their logs could not be
     /// opened, and whether others are in sync as well.
-    private func replicasInSync() -> [(key: PartitionKey, hasOthers: Bool)] {
+    private func replicasInSync() -> [(key: TopicIDPartition, hasOthers: Bool)] {
         topics.entries.flatMap { entry in
-            entry.partitions.enumerated().compactMap { index, route -> (key: PartitionKey, hasOthers: Bool)? in
+            entry.partitions.enumerated().compactMap { index, route -> (key: TopicIDPartition, hasOthers: Bool)? in
                 let inSync = route.state.inSyncReplicas
                 guard route.hosted.map({ unusable.contains($0.directory) }) ?? route.isOffline,
                     inSync.contains(resources.environment.nodeID)
                 else { return nil }
-                return (PartitionKey(topicID: entry.id, partition: Int32(index)), inSync.count > 1)
+                return (TopicIDPartition(topicID: entry.id, partition: Int32(index)), inSync.count > 1)
             }
         }
     }

@@ -21,7 +21,7 @@ public final class ReplicaRoles {
     /// The directories whose writes or syncs were too slow at the last check.
     var late: Set<DirectoryIndex> = []
     /// The elected leaders that recover from the bucket.
-    private var recovering: [PartitionKey: HostedPartition] = [:]
+    private var recovering: [TopicIDPartition: HostedPartition] = [:]
     /// The leaders whose followers may lag. No timer looks at the others, until their logs or their replicas change.
     private var watched: [HostedPartition] = []
 
@@ -164,9 +164,9 @@ public final class ReplicaRoles {
     }
 
     /// - Parameter refused: the proposals that the metadata certainly does not have.
-    public func proposalsEnded(_ proposals: [InSyncProposal], refused: Set<PartitionKey>) {
+    public func proposalsEnded(_ proposals: [InSyncProposal], refused: Set<TopicIDPartition>) {
         for proposal in proposals {
-            let key = PartitionKey(topicID: proposal.topicID, partition: proposal.partition)
+            let key = TopicIDPartition(topicID: proposal.topicID, partition: proposal.partition)
             topics.hosted(key.topicID, key.partition)?.replica.proposalEnded(
                 of: proposal.leaderEpoch, isRefused: refused.contains(key), now: resources.nowMs)
         }

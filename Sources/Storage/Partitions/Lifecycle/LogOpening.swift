@@ -15,7 +15,7 @@ struct LogOpening: Sendable {
             isClean: Bool, recoveryPoint: Int64, logStartOffset: Int64, highWatermark: Int64, deletedOffset: Int64)
     }
 
-    let key: PartitionKey
+    let key: TopicIDPartition
     let id: TopicPartition
     let directory: DirectoryIndex
     let configuration: LogConfiguration
@@ -106,6 +106,6 @@ struct LogOpening: Sendable {
 
 /// The result of a `LogOpening`.
 struct OpenedLog: Sendable {
-    let key: PartitionKey
+    let key: TopicIDPartition
     let outcome: Result<RecoveredLog, FileError>
 }

@@ -42,7 +42,7 @@ final class PartitionLifecycle {
         state = isNew ? .claiming : .queued
     }
 
-    var key: PartitionKey { PartitionKey(topicID: topicID, partition: id.partition) }
+    var key: TopicIDPartition { TopicIDPartition(topicID: topicID, partition: id.partition) }
     var name: NameClaim { NameClaim(id: id, topicID: topicID) }
 
     /// Whether nothing is under way with it that ends by itself soon.

@@ -38,7 +38,7 @@ final class PartitionMove {
     func recoveryPoint(isClean: Bool) -> Int64 { isClean ? source.log.logEndOffset : source.log.recoveryPoint }
 
     var id: TopicPartition { source.id }
-    var key: PartitionKey { PartitionKey(topicID: source.topicID, partition: id.partition) }
+    var key: TopicIDPartition { TopicIDPartition(topicID: source.topicID, partition: id.partition) }
 }
 
 /// The exchange of a partition's directories, for the blocking pool.

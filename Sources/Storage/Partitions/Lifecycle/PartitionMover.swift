@@ -21,7 +21,7 @@ final class PartitionMover {
     private let topics: TopicTable
     private let opener: PartitionOpener
     private let compactor: Compactor
-    private(set) var moves: [PartitionKey: PartitionMove] = [:]
+    private(set) var moves: [TopicIDPartition: PartitionMove] = [:]
     private var random = ProcessRandomNumberGenerator()
     private var hasResumed = false
 
@@ -77,7 +77,7 @@ final class PartitionMover {
     }
 
     /// The partition's topic is gone.
-    func end(_ key: PartitionKey) {
+    func end(_ key: TopicIDPartition) {
         if let move = moves[key], move.state != .exchanging { cancel(move) }
     }
 

@@ -2,18 +2,18 @@ import MartletBytes
 
 /// The partitions that one shard has, in whatever state, and how they are spread over the log directories.
 final class PartitionRoster {
-    private(set) var all: [PartitionKey: PartitionLifecycle] = [:]
+    private(set) var all: [TopicIDPartition: PartitionLifecycle] = [:]
     /// Partitions of present topics that had a directory at the start of the broker, and were moved away before or
     /// after it. They may come back, without the files that they had at the start.
-    var movedAway: Set<PartitionKey> = []
+    var movedAway: Set<TopicIDPartition> = []
     /// Where partitions of present topics are to be created that this broker does not have yet.
-    var preferredDirectories: [PartitionKey: DirectoryIndex] = [:]
+    var preferredDirectories: [TopicIDPartition: DirectoryIndex] = [:]
     /// Partitions in each log directory.
     private var counts: [Int]
 
     init(directoryCount: Int) { counts = Array(repeating: 0, count: directoryCount) }
 
-    subscript(key: PartitionKey) -> PartitionLifecycle? { all[key] }
+    subscript(key: TopicIDPartition) -> PartitionLifecycle? { all[key] }
 
     func add(_ partition: PartitionLifecycle) {
         all[partition.key] = partition

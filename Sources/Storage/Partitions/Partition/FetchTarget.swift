@@ -29,10 +29,10 @@ public struct FetchKey: Hashable, Sendable {
 
     public func hash(into hasher: inout Hasher) { hasher.combine(_rawHashValue(seed: 0)) }
 
-    /// See `PartitionKey._rawHashValue(seed:)`.
+    /// See `TopicIDPartition._rawHashValue(seed:)`.
     public func _rawHashValue(seed: Int) -> Int {
         let topic = isByID ? topicID : UUID(high: 0, low: UInt64(truncatingIfNeeded: name.hashValue))
-        return PartitionKey(topicID: topic, partition: partition)._rawHashValue(seed: seed)
+        return TopicIDPartition(topicID: topic, partition: partition)._rawHashValue(seed: seed)
     }
 }
 

@@ -151,7 +151,7 @@ extension HostedPartition: DiskClient {
     /// a read into the response is cheaper than a call of its own.
     public static var fileThreshold: Int { Threshold.sendFile.isSmall ? 256 : 32 << 10 }
 
-    public var key: PartitionKey { PartitionKey(topicID: topicID, partition: id.partition) }
+    public var key: TopicIDPartition { TopicIDPartition(topicID: topicID, partition: id.partition) }
 
     public var keepsWrites: Bool { tail.isWanted && log.nextWriteBytes < HostedPartition.fileThreshold }
 

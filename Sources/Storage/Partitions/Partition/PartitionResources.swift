@@ -99,7 +99,7 @@ struct TickOutcomes {
     /// Batches that became committed, or failed.
     var acknowledgements: [Acknowledgement] = []
     /// Partitions with a reverted write whose failures are still in `acknowledgements`.
-    var reverted: Set<PartitionKey> = []
+    var reverted: Set<TopicIDPartition> = []
     /// An empty list that reuses the memory of the one that was delivered last.
     private var spareAcknowledgements: [Acknowledgement] = []
     /// Partitions whose offsets have changed since the last report to the managers of their directories.

@@ -243,7 +243,7 @@ struct ConsumerMembershipTests {
         #expect(member.reconcile { _ in "t" } == .revoked([TopicPartition(topic: "t", partition: 0)]))
         #expect(member.reconcile { _ in "t" } == nil && member.claimed.count == 2)
         member.released()
-        #expect(member.claimed == [PartitionKey(topicID: id, partition: 1)])
+        #expect(member.claimed == [TopicIDPartition(topicID: id, partition: 1)])
         #expect(member.lose() == .lost && !member.sendsHeartbeats)
         member.released()
         #expect(member.sendsHeartbeats && member.epoch == 0 && member.claimed.isEmpty)

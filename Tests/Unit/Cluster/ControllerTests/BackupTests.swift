@@ -11,7 +11,7 @@ import Testing
     private static let storeID = StoreID(1)
 
     private var cluster: TestCluster
-    private let partition: PartitionKey
+    private let partition: TopicIDPartition
 
     init() throws {
         cluster = try TestCluster.shared(brokers: 2, settings: [("unclean.leader.election.enable", "true")])

@@ -106,14 +106,14 @@ import Testing
             pointer.manifest = ObjectRange(
                 object: RemoteObjectID(store: StoreID(1), round: 500_000, random: .max),
                 bytes: index * 3_000..<(index + 1) * 3_000, checksum: .max)
-            return PointerChange(PartitionKey(topicID: UUID(high: 5, low: 6), partition: Int32(index)), to: pointer)
+            return PointerChange(TopicIDPartition(topicID: UUID(high: 5, low: 6), partition: Int32(index)), to: pointer)
         }
     }
 
     private static var pendingRecovery: PointerChange {
         var pointer = RemotePointer()
         pointer.recovery = PendingRecovery(abortsTransactions: true, minimumEndOffset: 7)
-        return PointerChange(PartitionKey(topicID: UUID(high: 7, low: 8), partition: 0), to: pointer)
+        return PointerChange(TopicIDPartition(topicID: UUID(high: 7, low: 8), partition: 0), to: pointer)
     }
 
     private static let copiedRule = MirroredRule.acl(

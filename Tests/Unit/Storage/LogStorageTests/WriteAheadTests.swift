@@ -10,7 +10,7 @@ import Testing
 /// One log with the write-ahead log of its directory, driven as the disk scheduler does it. Its first batch is synced.
 private final class LoggedHarness {
     static let partition = TopicPartition(topic: "t", partition: 0)
-    static let id = PartitionKey(topicID: UUID(high: 2, low: 2), partition: 0)
+    static let id = TopicIDPartition(topicID: UUID(high: 2, low: 2), partition: 0)
     static let segment = "00000000000000000000.log"
 
     let disk = SimulatedFileSystem()

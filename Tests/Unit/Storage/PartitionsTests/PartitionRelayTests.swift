@@ -17,7 +17,7 @@ import Testing
             mesh.connect(relays, [{ message in messages.queue.withLock { $0.append(message) } }])
             let feed = host.topics.hosted(HostThread.topicID, 0)?.replica.consumers
             let key = RelayKey(
-                partition: PartitionKey(topicID: HostThread.topicID, partition: 0),
+                partition: TopicIDPartition(topicID: HostThread.topicID, partition: 0),
                 options: FetchOptions(version: 12, readsCommitted: false))
             func publisher(seen end: Int64) -> any PartitionPublisher {
                 defer { messages.deliver(to: relays) }

@@ -55,7 +55,7 @@ import Testing
     private static func whenOpening(on host: PartitionHost, _ action: @escaping () -> Void) {
         var pending: (() -> Void)? = action
         host.resources.loop.onEndOfTick {
-            guard host.roster[PartitionKey(topicID: HostThread.topicID, partition: 0)]?.state == .opening else {
+            guard host.roster[TopicIDPartition(topicID: HostThread.topicID, partition: 0)]?.state == .opening else {
                 return
             }
             pending.take()?()

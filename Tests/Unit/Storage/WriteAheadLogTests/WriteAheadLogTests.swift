@@ -7,7 +7,7 @@ import Testing
 
 /// A write-ahead log on a simulated disk. Each write has its end offset as its only content.
 private struct Harness {
-    static let log = PartitionKey(topicID: UUID(high: 1, low: 1), partition: 0)
+    static let log = TopicIDPartition(topicID: UUID(high: 1, low: 1), partition: 0)
 
     let disk: SimulatedFileSystem
     var writer: WriteAheadWriter

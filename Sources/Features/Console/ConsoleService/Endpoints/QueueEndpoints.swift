@@ -149,7 +149,7 @@ private final class JobsResponse: SessionlessReceiver {
         self.member = member
     }
 
-    func add(_ record: ConsumedRecord, of partition: PartitionKey, deliveryCount: Int16) -> Bool {
+    func add(_ record: ConsumedRecord, of partition: TopicIDPartition, deliveryCount: Int16) -> Bool {
         page.append(json(record, of: partition, deliveryCount: deliveryCount))
     }
 
@@ -180,7 +180,7 @@ private final class JobsResponse: SessionlessReceiver {
         call.respond(response, completion: completion)
     }
 
-    private func json(_ record: ConsumedRecord, of key: PartitionKey, deliveryCount: Int16) -> [UInt8] {
+    private func json(_ record: ConsumedRecord, of key: TopicIDPartition, deliveryCount: Int16) -> [UInt8] {
         let receipt = Receipt(holder: .init(group: group, member: member, partition: key), offset: record.offset)
         var text = query.json(record, in: TopicPartition(topic: call[path: "topic"], partition: key.partition))
         // Two more members go before the object's closing brace. A token has no character that needs an escape.

@@ -9,7 +9,7 @@ struct Receipt {
     struct Holder: Hashable {
         let group: String
         let member: String
-        let partition: PartitionKey
+        let partition: TopicIDPartition
     }
 
     private static let lifetimeMs: Int64 = 24 * 3_600_000
@@ -34,7 +34,7 @@ struct Receipt {
 
     private static func decode(_ bytes: UnsafeRawBufferPointer) throws -> Receipt {
         var cursor = ByteCursor(bytes)
-        let partition = try PartitionKey(topicID: cursor.uuid(), partition: cursor.int32())
+        let partition = try TopicIDPartition(topicID: cursor.uuid(), partition: cursor.int32())
         let offset = try cursor.int64()
         // The group's name may contain further spaces.
         let encodedNames = bytes.suffix(cursor.remaining).split(separator: UInt8(ascii: " "), maxSplits: 1)

@@ -6,17 +6,6 @@ typealias PartitionSet = [UUID: Set<Int32>]
 /// Partitions by topic id, each with the epoch in which its member got it.
 typealias DatedPartitions = [UUID: [Int32: Int32]]
 
-/// One partition of a topic that is known by its id.
-public struct TopicIDPartition: Hashable, Sendable {
-    public let topicID: UUID
-    public let partition: Int32
-
-    public init(topicID: UUID, partition: Int32) {
-        self.topicID = topicID
-        self.partition = partition
-    }
-}
-
 extension [UUID: Set<Int32>] {
     var partitionCount: Int { values.reduce(0) { $0 + $1.count } }
 

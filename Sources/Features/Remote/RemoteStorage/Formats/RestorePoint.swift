@@ -7,7 +7,7 @@ import MartletObjectStorage
 public struct RestorePoint: Sendable {
     /// A partition of which the bucket did not have exactly the records of that instant.
     public struct Shortfall: Sendable, Equatable {
-        public let partition: PartitionKey
+        public let partition: TopicIDPartition
         /// Where the partition ended; nil if its leader has not reported that.
         public let endOffset: Int64?
     }
@@ -101,7 +101,7 @@ extension RestorePoint {
             guard let name = PointName(try cursor.field()) else { throw DecodeError.invalidText }
             let clusterID = try cursor.field()
             let shortfalls = try cursor.elements(minimumSize: 18) { cursor throws(DecodeError) in
-                let partition = PartitionKey(topicID: try cursor.uuid(), partition: try cursor.varint())
+                let partition = TopicIDPartition(topicID: try cursor.uuid(), partition: try cursor.varint())
                 let end = try cursor.varlong()
                 return Shortfall(partition: partition, endOffset: end < 0 ? nil : end)
             }

@@ -16,7 +16,7 @@ public final class GarbageCollection {
         /// Extents and manifests that are needed, and that the bucket lacks.
         public let damage: [Damage]
         /// The partitions whose present pointers refer to them.
-        let damagedPartitions: [PartitionKey]
+        let damagedPartitions: [TopicIDPartition]
     }
 
     private let bucket: Bucket
@@ -86,7 +86,7 @@ public final class GarbageCollection {
     }
 
     /// Without those that have yet to recover. Their objects are in another store, or their leaders report the damage.
-    private func presentPartitions(with damage: [Damage]) -> [PartitionKey] {
+    private func presentPartitions(with damage: [Damage]) -> [TopicIDPartition] {
         let names = Set(damage.filter { $0.source == nil }.map(\.partition))
         guard !names.isEmpty else { return [] }
         let served = presentImage.remote.sortedPointers.filter { $0.pointer.recovery == nil }

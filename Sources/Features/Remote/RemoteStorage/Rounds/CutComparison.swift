@@ -19,8 +19,8 @@ struct CutComparison {
     init(_ cuts: [ReportedCut], with image: ClusterImage) {
         hasRecoveries = image.remote.recovering.keys.contains { image.isBackedUp($0.topicID) }
         let reported = Dictionary(cuts.map { ($0.partition, $0.offsets) }) { first, _ in first }
-        var withoutLeader: [PartitionKey] = []
-        var notUploaded: [PartitionKey] = []
+        var withoutLeader: [TopicIDPartition] = []
+        var notUploaded: [TopicIDPartition] = []
         for topic in image.topics.all.sorted(by: { $0.name < $1.name }) {
             // A topic whose uploads are turned off falls ever further behind, and must not make all points partial.
             let isBackedUp = image.isBackedUp(topic.id) && !image.isCopyingDisabled(topic.id)
@@ -44,7 +44,7 @@ struct CutComparison {
         addProblem("the bucket does not yet have all records of", notUploaded, topics: image.topics)
     }
 
-    private mutating func addProblem(_ text: String, _ partitions: [PartitionKey], topics: TopicsImage) {
+    private mutating func addProblem(_ text: String, _ partitions: [TopicIDPartition], topics: TopicsImage) {
         guard !partitions.isEmpty else { return }
         let names = partitions.prefix(Self.namedPartitions).map(topics.name).joined(separator: ", ")
         let others = partitions.count - Self.namedPartitions

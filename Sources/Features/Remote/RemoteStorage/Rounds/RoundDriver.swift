@@ -197,7 +197,7 @@ public final class RoundDriver {
     }
 
     /// If the decision is not stored, the next collection finds the damage again.
-    private func uploadAgain(_ partitions: [PartitionKey], to store: StoreID) {
+    private func uploadAgain(_ partitions: [TopicIDPartition], to store: StoreID) {
         guard !partitions.isEmpty else { return }
         parts.metadata.decide { controller in
             controller.resetPointers(of: partitions, in: store)

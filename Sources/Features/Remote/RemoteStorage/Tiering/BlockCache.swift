@@ -59,7 +59,7 @@ public final class BlockCache {
     }
 
     private final class Partition {
-        let key: PartitionKey
+        let key: TopicIDPartition
         /// By offset, without overlaps.
         var slots: [Slot] = []
         var pointer = RemotePointer()
@@ -69,7 +69,7 @@ public final class BlockCache {
         /// Since when readers have waited without any download succeeding.
         var waitingSinceMs: Int64?
 
-        init(_ key: PartitionKey) { self.key = key }
+        init(_ key: TopicIDPartition) { self.key = key }
 
         /// The index of the slot with an offset, or that at which such a slot belongs.
         func place(of offset: Int64) -> Int { slots.partitionPoint { $0.offsets.upperBound > offset } }
@@ -83,8 +83,8 @@ public final class BlockCache {
     private let source: any BlockSource
     private let environment: any RemoteEnvironment
     private let capacity: Int
-    private let report: (PartitionKey, Event) -> Void
-    private var partitions: [PartitionKey: Partition] = [:]
+    private let report: (TopicIDPartition, Event) -> Void
+    private var partitions: [TopicIDPartition: Partition] = [:]
     /// Before this time, no block can be evicted.
     private var nextEvictionMs = Int64.min
     /// Before this time, no partition is expected to have a block to spare.
@@ -96,7 +96,7 @@ public final class BlockCache {
     /// - Parameter capacity: in bytes. One block more than that may be held.
     public init(
         capacity: Int, source: any BlockSource, environment: any RemoteEnvironment,
-        report: @escaping (PartitionKey, Event) -> Void
+        report: @escaping (TopicIDPartition, Event) -> Void
     ) {
         self.capacity = Threshold.backupManifest.isSmall ? 8 * ExtentContent.largestBlock : capacity
         self.source = source
@@ -113,7 +113,7 @@ public final class BlockCache {
     ///
     /// - Parameter localStartOffset: the reader needs no blocks from here on.
     public func block(
-        at offset: Int64, of key: PartitionKey, pointer: RemotePointer, localStartOffset: Int64
+        at offset: Int64, of key: TopicIDPartition, pointer: RemotePointer, localStartOffset: Int64
     ) -> RemoteBlockLookup {
         let partition = partitions[key] ?? addPartition(key)
         partition.pointer = pointer
@@ -256,7 +256,7 @@ public final class BlockCache {
 
     // MARK: Memory
 
-    private func addPartition(_ key: PartitionKey) -> Partition {
+    private func addPartition(_ key: TopicIDPartition) -> Partition {
         let partition = Partition(key)
         partitions[key] = partition
         scheduleSweep()

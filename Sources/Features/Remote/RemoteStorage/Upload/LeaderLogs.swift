@@ -2,10 +2,10 @@ import MartletBytes
 
 /// A partition that this broker leads, in one leader epoch.
 public struct LedPartition: Sendable, Hashable {
-    public let key: PartitionKey
+    public let key: TopicIDPartition
     public let leaderEpoch: LeaderEpoch
 
-    public init(key: PartitionKey, leaderEpoch: LeaderEpoch) {
+    public init(key: TopicIDPartition, leaderEpoch: LeaderEpoch) {
         self.key = key
         self.leaderEpoch = leaderEpoch
     }

@@ -38,10 +38,10 @@ final class LogRewriter {
     // Merges are short, and must not wait behind full copies.
     private let merges = WorkQueue(limit: 2)
     private let copies = WorkQueue(limit: 2)
-    private var states: [PartitionKey: State] = [:]
+    private var states: [TopicIDPartition: State] = [:]
     /// The newest round that this broker has taken part in. A rewrite may have waited long, and begins under this one.
     var currentRound: Int64 = 0
-    var onFailure: (PartitionKey, RemoteError) -> Void = { _, _ in }
+    var onFailure: (TopicIDPartition, RemoteError) -> Void = { _, _ in }
 
     init(logs: any LeaderLogs, bucket: Bucket) {
         self.logs = logs
@@ -109,7 +109,7 @@ final class LogRewriter {
     }
 
     /// Forgets what is left of partitions that this broker no longer leads.
-    func keep(only partitions: Set<PartitionKey>) {
+    func keep(only partitions: Set<TopicIDPartition>) {
         states = states.filter { key, state in
             switch state {
             case .queued, .running: true

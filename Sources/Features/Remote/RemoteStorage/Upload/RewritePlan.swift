@@ -43,7 +43,7 @@ enum RewritePlan: Equatable {
         return manifest.size > 2 * cut.size || manifest.copyRound < fence
     }
 
-    private static func needsMerge(_ manifest: Manifest, partition: PartitionKey, store: RemoteStore) -> Bool {
+    private static func needsMerge(_ manifest: Manifest, partition: TopicIDPartition, store: RemoteStore) -> Bool {
         let packed = manifest.entries.filter { $0.isPacked(in: store.id) }
         // The pack may also have records of a topic that was deleted.
         if let oldest = packed.first, oldest.location.object.round < store.fence { return true }

@@ -31,7 +31,7 @@ final class RoundUpload {
     /// The first request to the bucket that has failed in step 2.
     private var failure: RemoteError?
     /// Why partitions have stopped before their cuts.
-    private(set) var problems: [(partition: PartitionKey, error: RemoteError)] = []
+    private(set) var problems: [(partition: TopicIDPartition, error: RemoteError)] = []
 
     /// - Parameter deadlineMs: no further manifest is loaded and no further extent is read after this monotonic time.
     init(

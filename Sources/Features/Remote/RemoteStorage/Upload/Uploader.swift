@@ -14,7 +14,7 @@ public final class Uploader {
     /// - Parameter onRewriteFailure: is called when a merge or a full copy has failed. A later round repeats it.
     public init(
         bucket: Bucket, logs: any LeaderLogs, metadata: any MetadataChannel,
-        onRewriteFailure: @escaping (PartitionKey, RemoteError) -> Void
+        onRewriteFailure: @escaping (TopicIDPartition, RemoteError) -> Void
     ) {
         self.bucket = bucket
         self.logs = logs

@@ -151,7 +151,7 @@ private struct DeadLetterAttempt {
             return completion(.failed("topic \(topic) does not exist"))
         }
         let index = partition.hosted.id.partition % Int32(entry.partitions.count)
-        let destination = PartitionKey(topicID: entry.id, partition: index)
+        let destination = TopicIDPartition(topicID: entry.id, partition: index)
         let largestBatch = min(
             entry.configuration.maxMessageBytes, environment.deadLetterQuotas.largestBatch(of: users))
         let limits = DeadLetters.Limits(
@@ -171,7 +171,7 @@ private struct DeadLetterAttempt {
         DeadLetterClearance(for: partition, topic: topic).problemOfAllRecords()
     }
 
-    private func send(_ batch: DeadLetters.Batch, to key: PartitionKey) {
+    private func send(_ batch: DeadLetters.Batch, to key: TopicIDPartition) {
         if let problem = checkClearanceAgain() { return completion(.failed(problem)) }
         environment.deadLetterQuotas.charge(bytes: batch.bytes.count, to: users)
         let offsets = batch.offsets

@@ -45,7 +45,7 @@ enum ShareFetchHandler {
         var partitions: [ShareRequest.Partition] = []
         for topic in body.topics {
             for partition in topic.partitions {
-                let key = PartitionKey(topicID: topic.topicId, partition: partition.partitionIndex)
+                let key = TopicIDPartition(topicID: topic.topicId, partition: partition.partitionIndex)
                 let batches = partition.acknowledgementBatches.map {
                     AcknowledgementRun.Batch(first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes)
                 }
@@ -53,7 +53,7 @@ enum ShareFetchHandler {
             }
         }
         let forgotten = body.forgottenTopicsData.flatMap { topic in
-            topic.partitions.map { PartitionKey(topicID: topic.topicId, partition: $0) }
+            topic.partitions.map { TopicIDPartition(topicID: topic.topicId, partition: $0) }
         }
         let demand = Acquisition.Demand(
             maxRecords: body.maxRecords, batchSize: body.batchSize, splitsBatches: mode == .recordLimit)

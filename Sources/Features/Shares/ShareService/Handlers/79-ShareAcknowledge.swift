@@ -30,7 +30,7 @@ enum ShareAcknowledgeHandler {
         var partitions: [ShareRequest.Partition] = []
         for topic in body.topics {
             for partition in topic.partitions {
-                let key = PartitionKey(topicID: topic.topicId, partition: partition.partitionIndex)
+                let key = TopicIDPartition(topicID: topic.topicId, partition: partition.partitionIndex)
                 let batches = partition.acknowledgementBatches.map {
                     AcknowledgementRun.Batch(
                         first: $0.firstOffset, last: $0.lastOffset, types: $0.acknowledgeTypes,

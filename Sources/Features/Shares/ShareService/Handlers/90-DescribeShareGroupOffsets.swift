@@ -99,7 +99,7 @@ struct DescribeShareGroupOffsetsHandler {
                 rows.put(row, at: index)
                 continue
             }
-            let key = PartitionKey(topicID: topicID, partition: partition)
+            let key = TopicIDPartition(topicID: topicID, partition: partition)
             let position = SharePartitionValue(startingAt: stored.nextOffset, logHistory: stored.effectiveLogHistory)
             router.send(.describe, group: Name(group), partition: key, payload: position.payload) { result in
                 rows.put(makeRow(partition: partition, stored: stored, leader: result), at: index)

@@ -16,7 +16,7 @@ final class ShareHost {
     private static let maximumPartitions = 200_000
 
     let environment: ShareEnvironment
-    private var partitions: [Name: [PartitionKey: SharePartition]] = [:]
+    private var partitions: [Name: [TopicIDPartition: SharePartition]] = [:]
     private let readQueue: ReadQueue
     private var count = 0
     private var isSweepScheduled = false
@@ -41,7 +41,7 @@ final class ShareHost {
 
     /// Applies a member's acknowledgements, and completes when they are stored.
     func acknowledge(
-        _ runs: [AcknowledgementRun], in key: PartitionKey, by member: ShareMember,
+        _ runs: [AcknowledgementRun], in key: TopicIDPartition, by member: ShareMember,
         completion: @escaping (ShareError?) -> Void
     ) {
         switch environment.topics.served(key.topicID, key.partition) {
@@ -94,22 +94,22 @@ final class ShareHost {
         }
     }
 
-    func endWait(_ fetch: ShareFetchID, of group: Name, in keys: [PartitionKey]) {
+    func endWait(_ fetch: ShareFetchID, of group: Name, in keys: [TopicIDPartition]) {
         for key in keys { existing(key, of: group)?.endWait(fetch) }
     }
 
-    func withdraw(_ acquisition: Acquisition, of group: Name, in key: PartitionKey) {
+    func withdraw(_ acquisition: Acquisition, of group: Name, in key: TopicIDPartition) {
         existing(key, of: group)?.withdraw(acquisition)
     }
 
     func confirmAgain(
-        _ acquisitions: [Acquisition], of group: Name, in key: PartitionKey, completion: @escaping (Bool) -> Void
+        _ acquisitions: [Acquisition], of group: Name, in key: TopicIDPartition, completion: @escaping (Bool) -> Void
     ) {
         guard let partition = existing(key, of: group) else { return completion(false) }
         partition.confirmAgain(acquisitions, completion: completion)
     }
 
-    func release(heldBy member: ShareMember, in keys: [PartitionKey]) {
+    func release(heldBy member: ShareMember, in keys: [TopicIDPartition]) {
         for key in keys { existing(key, of: member.group)?.release(heldBy: member) }
     }
 
@@ -170,7 +170,7 @@ final class ShareHost {
 
     private var all: [SharePartition] { partitions.values.flatMap(\.values) }
 
-    private func existing(_ key: PartitionKey, of group: Name) -> SharePartition? {
+    private func existing(_ key: TopicIDPartition, of group: Name) -> SharePartition? {
         guard let partition = partitions[group]?[key], !partition.isClosed else { return nil }
         return partition
     }

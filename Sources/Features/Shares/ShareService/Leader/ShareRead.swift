@@ -19,7 +19,7 @@ struct ShareFetchOrder: Sendable {
     let id: ShareFetchID
     let member: ShareMember
     let user: ActingUser
-    var partitions: [PartitionKey] = []
+    var partitions: [TopicIDPartition] = []
     var demand: Acquisition.Demand
     /// The room in the response. The first batch is sent even if it is larger.
     var remainingBytes: Int
@@ -29,12 +29,12 @@ struct ShareFetchOrder: Sendable {
     /// they are acquired then, as in Kafka.
     let skipsGaps: Bool
     /// For the partitions of which the fetch has records from earlier rounds: where its last batch ends.
-    var resumeOffsets: [PartitionKey: Int64] = [:]
+    var resumeOffsets: [TopicIDPartition: Int64] = [:]
 }
 
 /// The acquired records of one partition, or its error.
 struct SharedRecords: Sendable {
-    let key: PartitionKey
+    let key: TopicIDPartition
     var error = ErrorCode.none
     /// One for each round of the fetch that has found records, in the order of their offsets.
     var acquisitions: [Acquisition] = []

@@ -21,7 +21,7 @@ final class ShareOperation {
         var records: SharedRecords
         var acknowledgeError: ShareError?
 
-        var key: PartitionKey { records.key }
+        var key: TopicIDPartition { records.key }
     }
 
     private enum Phase {
@@ -44,7 +44,7 @@ final class ShareOperation {
     /// The partitions of the fetch that one shard leads.
     private struct ShardPartitions {
         let shard: ShardIndex
-        var keys: [PartitionKey]
+        var keys: [TopicIDPartition]
         /// Whether the last visit has left the fetch waiting in them.
         var isWaiting = false
     }
@@ -59,7 +59,7 @@ final class ShareOperation {
     /// Whether the fetch has gone on although it had records.
     private var hasKeptRecords = false
     private var shards: [ShardPartitions] = []
-    private var rows: [PartitionKey: Row] = [:]
+    private var rows: [TopicIDPartition: Row] = [:]
     private var phase = Phase.fetched
     /// One for the fetch, even if there is none, and one for each partition's acknowledgements or kept records.
     private var unfinishedParts = 1
@@ -124,7 +124,7 @@ final class ShareOperation {
     private var isMemberGone: Bool { FetchingClient(context).isAbandoned || session.isClosed }
 
     /// Returns the shard that leads a partition, if the client may read it.
-    private func authorizedShard(of key: PartitionKey) throws(ShareError) -> ShardIndex {
+    private func authorizedShard(of key: TopicIDPartition) throws(ShareError) -> ShardIndex {
         guard let topic = context.topics[key.topicID] else { throw ShareError(.unknownTopicId) }
         if readable[topic.id] == nil { readable[topic.id] = context.may(.read, on: .topic(topic.name)) }
         guard readable[topic.id] == true else { throw ShareError(.topicAuthorizationFailed) }
@@ -134,7 +134,7 @@ final class ShareOperation {
     }
 
     /// A partition's row. Any assignment puts the partition into the response.
-    private subscript(key: PartitionKey) -> Row {
+    private subscript(key: TopicIDPartition) -> Row {
         get { rows[key] ?? Row(records: SharedRecords(key: key)) }
         set { rows[key] = newValue }
     }
@@ -157,7 +157,7 @@ final class ShareOperation {
         }
     }
 
-    private func send(_ runs: [AcknowledgementRun], of key: PartitionKey, to shard: ShardIndex) {
+    private func send(_ runs: [AcknowledgementRun], of key: TopicIDPartition, to shard: ShardIndex) {
         unfinishedParts += 1
         let member = session.member
         service.peers.call(shard) { leader, reply in
@@ -319,7 +319,7 @@ final class ShareOperation {
     }
 
     /// The partitions in which the fetch has acquired records so far.
-    private var acquiredPartitions: [(shard: ShardIndex, key: PartitionKey, acquisitions: [Acquisition])] {
+    private var acquiredPartitions: [(shard: ShardIndex, key: TopicIDPartition, acquisitions: [Acquisition])] {
         shards.flatMap { partitions in
             partitions.keys.compactMap { key in
                 guard let acquisitions = rows[key]?.records.acquisitions, !acquisitions.isEmpty else { return nil }

@@ -7,7 +7,7 @@ import MartletShareDelivery
 /// A ShareFetch or a ShareAcknowledge.
 struct ShareRequest {
     struct Partition {
-        let key: PartitionKey
+        let key: TopicIDPartition
         let acknowledgements: [AcknowledgementRun.Batch]
     }
 
@@ -18,7 +18,7 @@ struct ShareRequest {
         let maxBytes: Int
         let maxWait: Interval
         /// The partitions that it removes from its session.
-        let forgotten: [PartitionKey]
+        let forgotten: [TopicIDPartition]
         let skipsGaps: Bool
     }
 

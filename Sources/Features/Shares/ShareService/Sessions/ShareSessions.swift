@@ -30,10 +30,10 @@ final class ShareSession {
     /// The epoch that the next request must have.
     fileprivate var epoch: Int32 = 1
     /// The partitions to fetch from. They take turns at being the first, so that a busy one starves no other.
-    fileprivate(set) var partitions: [PartitionKey] = []
+    fileprivate(set) var partitions: [TopicIDPartition] = []
     /// Every partition that the session ever had, and whether it is still in `partitions`. The member may hold records
     /// of one that it has forgotten.
-    fileprivate var known: [PartitionKey: Bool] = [:]
+    fileprivate var known: [TopicIDPartition: Bool] = [:]
     fileprivate(set) var isClosed = false
     /// How many of its fetches have no response yet.
     var fetchesUnderWay = 0
@@ -44,7 +44,7 @@ final class ShareSession {
     }
 
     /// Rotates the partitions, applies a request's changes, and returns whether a partition is new.
-    fileprivate func update(adding added: [PartitionKey], forgetting forgotten: [PartitionKey]) -> Bool {
+    fileprivate func update(adding added: [TopicIDPartition], forgetting forgotten: [TopicIDPartition]) -> Bool {
         if !partitions.isEmpty {
             let first = partitions.removeFirst()
             partitions.append(first)

@@ -24,7 +24,7 @@ final class OpenTransactionWatch {
 
     private let loop: EventLoop
     private let topics: TopicTable
-    private var seen: [PartitionKey: Sighting] = [:]
+    private var seen: [TopicIDPartition: Sighting] = [:]
 
     init(loop: EventLoop, topics: TopicTable) {
         self.loop = loop

@@ -71,7 +71,7 @@ private final class SlowSource: BlockSource {
     }
 
     private func read(_ offset: Int64, partition: Int32 = 0, localStart: Int64 = 10_000) -> Outcome {
-        let key = PartitionKey(topicID: Samples.topicID, partition: partition)
+        let key = TopicIDPartition(topicID: Samples.topicID, partition: partition)
         switch cache.block(at: offset, of: key, pointer: pointer, localStartOffset: localStart) {
         case .ready(let block):
             #expect(block.offsets.contains(offset))

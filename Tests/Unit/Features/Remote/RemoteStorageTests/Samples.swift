@@ -6,7 +6,7 @@ import MartletMetadata
 enum Samples {
     static let storeID = StoreID(0xA)
     static let topicID = UUID(high: 5, low: 0)
-    static let partition = PartitionKey(topicID: topicID, partition: 0)
+    static let partition = TopicIDPartition(topicID: topicID, partition: 0)
 
     static func store(round: Int64 = 10, fence: Int64 = 0) -> RemoteStore {
         var store = RemoteStore(id: storeID, url: "s3://bucket", creationTime: 1)

@@ -11,10 +11,10 @@ import Testing
     /// A plan with the positions of its partitions and a clock.
     private struct Follower {
         var plan = FetchPlan(FetchPlan.Settings())
-        var offsets: [PartitionKey: Int64] = [:]
+        var offsets: [TopicIDPartition: Int64] = [:]
         var now = MonotonicTime(nanoseconds: 1_000_000_000)
 
-        func position(_ key: PartitionKey, lastEpoch: LeaderEpoch = 3) -> FollowPosition {
+        func position(_ key: TopicIDPartition, lastEpoch: LeaderEpoch = 3) -> FollowPosition {
             let offset = offsets[key] ?? 0
             return FollowPosition(
                 offset: offset, lastEpoch: lastEpoch, leaderEpoch: 5, logStartOffset: min(offset, 10), highWatermark: 0)
@@ -32,7 +32,7 @@ import Testing
         }
 
         mutating func judge(
-            _ key: PartitionKey, _ error: ErrorCode = .none, hasRecords: Bool = false,
+            _ key: TopicIDPartition, _ error: ErrorCode = .none, hasRecords: Bool = false,
             diverging: FetchResponsePartition.EpochEndOffset? = nil,
             own: (epoch: LeaderEpoch, endOffset: Int64)? = nil
         ) -> FetchPlan.Instruction {
@@ -45,8 +45,8 @@ import Testing
 
     private struct Unexpected: Error { let step: FetchPlan.Step }
 
-    private func key(_ partition: Int32, topic: UInt64 = 1) -> PartitionKey {
-        PartitionKey(topicID: UUID(high: 0, low: topic), partition: partition)
+    private func key(_ partition: Int32, topic: UInt64 = 1) -> TopicIDPartition {
+        TopicIDPartition(topicID: UUID(high: 0, low: topic), partition: partition)
     }
 
     private func follower(_ partitions: Int32) -> Follower {

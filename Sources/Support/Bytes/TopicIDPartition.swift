@@ -1,5 +1,5 @@
 /// A partition by the id of its topic; another topic of the same name has others.
-public struct PartitionKey: Hashable, Sendable {
+public struct TopicIDPartition: Hashable, Sendable {
     public let topicID: UUID
     public let partition: Int32
 
@@ -16,7 +16,8 @@ public struct PartitionKey: Hashable, Sendable {
     /// multiplications (as in wyhash) take a tenth of the instructions of `Hasher`.
     public func _rawHashValue(seed: Int) -> Int {
         func mix(_ left: UInt64, _ right: UInt64) -> UInt64 {
-            let product = (left ^ PartitionKey.secrets.0).multipliedFullWidth(by: right ^ PartitionKey.secrets.1)
+            let product = (left ^ TopicIDPartition.secrets.0).multipliedFullWidth(
+                by: right ^ TopicIDPartition.secrets.1)
             return product.high ^ product.low
         }
         let key = mix(mix(topicID.high, topicID.low), UInt64(truncatingIfNeeded: partition))
