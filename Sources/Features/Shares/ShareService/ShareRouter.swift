@@ -64,7 +64,7 @@ final class ShareRouter {
 
     /// Makes one attempt at an operation. `completion` runs once, perhaps before this returns.
     func send(
-        _ kind: ShareStateOperationKind, group: Name, partition key: PartitionKey, payload: [UInt8] = [],
+        _ kind: ShareStateOperationKind, group: Name, partition key: TopicIDPartition, payload: [UInt8] = [],
         completion: @escaping (ShareStateResult) -> Void
     ) {
         let operation = ShareStateRequest.Operation(
@@ -114,7 +114,7 @@ extension ShareGroupService {
         completion: @escaping (ShareStateResult) -> Void
     ) {
         guard let state = operation.state else { return completion(ShareStateResult(errorCode: .invalidRequest)) }
-        let partition = TopicIDPartition(topic: operation.topicId, partition: operation.partition)
+        let partition = TopicIDPartition(topicID: operation.topicId, partition: operation.partition)
         let command: ShareStateCommand
         if kind == .write {
             command = .write(partition, state)

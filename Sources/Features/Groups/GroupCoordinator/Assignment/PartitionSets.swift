@@ -6,14 +6,6 @@ typealias PartitionSet = [UUID: Set<Int32>]
 /// Partitions by topic id, each with the epoch in which its member got it.
 typealias DatedPartitions = [UUID: [Int32: Int32]]
 
-/// One partition of a topic that is known by its id.
-public struct TopicIDPartition: Hashable, Sendable {
-    public var topic: UUID
-    public var partition: Int32
-
-    public init(topic: UUID, partition: Int32) { (self.topic, self.partition) = (topic, partition) }
-}
-
 extension [UUID: Set<Int32>] {
     var partitionCount: Int { values.reduce(0) { $0 + $1.count } }
 
@@ -41,7 +33,7 @@ extension [UUID: [Int32: Int32]] {
     var withoutEpochs: PartitionSet { mapValues { Set($0.keys) } }
 
     var each: [TopicIDPartition] {
-        flatMap { topic, partitions in partitions.keys.map { TopicIDPartition(topic: topic, partition: $0) } }
+        flatMap { topic, partitions in partitions.keys.map { TopicIDPartition(topicID: topic, partition: $0) } }
     }
 
     /// Separates the partitions that are in `kept` from the rest.

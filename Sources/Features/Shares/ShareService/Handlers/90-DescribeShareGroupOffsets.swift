@@ -92,14 +92,14 @@ struct DescribeShareGroupOffsetsHandler {
             completion(Topic(topicName: name, topicId: topicID, partitions: $0))
         }
         for (index, partition) in partitions.enumerated() {
-            guard let stored = states[TopicIDPartition(topic: topicID, partition: partition)] else {
+            guard let stored = states[TopicIDPartition(topicID: topicID, partition: partition)] else {
                 let row = Row(
                     partitionIndex: partition, startOffset: -1, errorCode: denial?.code ?? ErrorCode.none,
                     errorMessage: denial?.message)
                 rows.put(row, at: index)
                 continue
             }
-            let key = PartitionKey(topicID: topicID, partition: partition)
+            let key = TopicIDPartition(topicID: topicID, partition: partition)
             let position = SharePartitionValue(startingAt: stored.nextOffset, logHistory: stored.effectiveLogHistory)
             router.send(.describe, group: Name(group), partition: key, payload: position.payload) { result in
                 rows.put(makeRow(partition: partition, stored: stored, leader: result), at: index)

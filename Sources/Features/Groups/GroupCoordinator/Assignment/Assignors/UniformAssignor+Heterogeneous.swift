@@ -1,11 +1,12 @@
 import MartletBytes
+import MartletCollections
 
 /// For members with different subscriptions. Each partition without a member goes to the subscriber that has the
 /// fewest. Then single partitions move between members as long as that makes their numbers more equal.
 extension UniformAssignor {
     static func assignHeterogeneous(_ input: AssignmentInput) -> [Name: PartitionSet] {
         var balance = Balance(input)
-        let open = Dictionary(grouping: unassigned(input, balance.given), by: \.topic)
+        let open = Dictionary(grouping: unassigned(input, balance.given), by: \.topicID)
         // Topics with few subscribers come first, since topics with many subscribers can even out the differences.
         let topics = input.orderedTopics.sorted {
             (balance.readers[$0]?.count ?? 0, $0) < (balance.readers[$1]?.count ?? 0, $1)
@@ -62,14 +63,14 @@ private struct Balance {
         // The heap returns the lowest load first. Negated counts make that the member with the most partitions.
         var richest = LoadHeap(
             readers.filter { place in
-                given[place].count > least + 1 && given[place].contains { $0.topic == topic }
+                given[place].count > least + 1 && given[place].contains { $0.topicID == topic }
             }.map { ($0, -given[$0].count) })
         guard !richest.isEmpty else { return false }
         var poorest = LoadHeap(readers.map { ($0, given[$0].count) })
         var hasMoved = false
         while let from = richest.pop(by: { -given[$0].count }), let to = poorest.pop(by: { given[$0].count }) {
             guard given[from].count - given[to].count > 1 else { break }
-            if let index = given[from].lastIndex(where: { $0.topic == topic }) {
+            if let index = given[from].lastIndex(where: { $0.topicID == topic }) {
                 given[to].append(given[from].remove(at: index))
                 hasMoved = true
                 richest.push(from, -given[from].count)
@@ -83,7 +84,15 @@ private struct Balance {
 /// A heap of members, the lowest load first. Loads may change after a member was pushed: `pop` corrects an outdated
 /// entry when it meets one.
 private struct LoadHeap {
-    private var entries: [(load: Int, place: Int)] = []
+    /// Among members with the same load, the one with the lowest index comes first.
+    private struct Rank: Comparable {
+        let load: Int
+        let member: Int
+
+        static func < (left: Rank, right: Rank) -> Bool { (left.load, left.member) < (right.load, right.member) }
+    }
+
+    private var entries = Heap<Rank, Int>()
 
     var isEmpty: Bool { entries.isEmpty }
 
@@ -92,39 +101,16 @@ private struct LoadHeap {
     }
 
     mutating func push(_ place: Int, _ load: Int) {
-        entries.append((load, place))
-        var child = entries.count - 1
-        while child > 0 {
-            let parent = (child - 1) / 2
-            guard entries[child] < entries[parent] else { break }
-            entries.swapAt(child, parent)
-            child = parent
-        }
+        entries.insert(place, key: Rank(load: load, member: place))
     }
 
     /// Removes and returns the member with the lowest load, which `load` computes.
     mutating func pop(by load: (Int) -> Int) -> Int? {
-        while let entry = popEntry() {
-            let current = load(entry.place)
-            if current == entry.load { return entry.place }
-            push(entry.place, current)
+        while let (rank, member) = entries.popMin() {
+            let current = load(member)
+            if current == rank.load { return member }
+            push(member, current)
         }
         return nil
-    }
-
-    private mutating func popEntry() -> (load: Int, place: Int)? {
-        guard let first = entries.first else { return nil }
-        entries.swapAt(0, entries.count - 1)
-        entries.removeLast()
-        var parent = 0
-        while true {
-            let left = 2 * parent + 1
-            guard left < entries.count else { return first }
-            let right = left + 1
-            let child = right < entries.count && entries[right] < entries[left] ? right : left
-            guard entries[child] < entries[parent] else { return first }
-            entries.swapAt(child, parent)
-            parent = child
-        }
     }
 }
