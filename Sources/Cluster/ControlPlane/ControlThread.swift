@@ -35,17 +35,19 @@ package final class ControlThread {
     ) {
         MetadataOpening.run(context, on: loop) { opened in
             switch opened {
-            case .success(let metadata): ControlThread(loop, context, metadata).bootstrap(completion)
+            case .success(let metadata):
+                ControlThread(loop: loop, context: context, metadata: metadata).bootstrap(completion)
             case .failure(let error): completion(.failure(error))
             }
         }
     }
 
-    private init(_ loop: EventLoop, _ context: BrokerContext, _ metadata: MetadataOpening.Opened) {
+    private init(loop: EventLoop, context: BrokerContext, metadata: MetadataOpening.Opened) {
         self.loop = loop
         self.context = context
         proposals = metadata.proposals
-        let controllerEvents = ControllerEventManager(context, proposals, publisher, loop: loop)
+        let controllerEvents = ControllerEventManager(
+            context: context, proposals: proposals, publisher: publisher, loop: loop)
         self.controllerEvents = controllerEvents
         home = metadata.home
         metrics = MetricsGatherer(loop: loop, context: context)
@@ -58,7 +60,9 @@ package final class ControlThread {
 
     @discardableResult
     private func makeMember(_ store: ClusterStore, kept: KeptReplicas) -> ClusterMember {
-        let member = ClusterMember(context, loop, store, controllerEvents, kept: kept) { [unowned self] brokers in
+        let member = ClusterMember(
+            context: context, loop: loop, store: store, controllerEvents: controllerEvents, kept: kept
+        ) { [unowned self] brokers in
             for shard in contacts { shard.doubt(brokers) }
         }
         store.copies.onWritten = { [unowned self] image in
@@ -71,12 +75,16 @@ package final class ControlThread {
     }
 
     private func prepareMigrationToEtcd(from journal: EmbeddedLog) {
-        migrationToEtcd = MigrationToEtcd(context, loop, home, journal, proposals.follower) { [unowned self] in join($0)
+        migrationToEtcd = MigrationToEtcd(
+            context: context, loop: loop, home: home, journal: journal, follower: proposals.follower
+        ) { [unowned self] in join($0)
         }
     }
 
     private func prepareMigrationFromEtcd(from store: ClusterStore) {
-        migrationFromEtcd = MigrationFromEtcd(context, loop, home, store, proposals) { [unowned self] journal in
+        migrationFromEtcd = MigrationFromEtcd(
+            context: context, loop: loop, home: home, store: store, proposals: proposals
+        ) { [unowned self] journal in
             cluster?.dissolve()
             cluster = nil
             migrationFromEtcd = nil

@@ -21,7 +21,7 @@ final class ControllerEventManager {
     private var random = ProcessRandomNumberGenerator()
     private var mutations: MutationQuotas
 
-    init(_ context: BrokerContext, _ proposals: ProposalQueue, _ publisher: MetadataPublisher, loop: EventLoop) {
+    init(context: BrokerContext, proposals: ProposalQueue, publisher: MetadataPublisher, loop: EventLoop) {
         self.loop = loop
         self.proposals = proposals
         self.publisher = publisher

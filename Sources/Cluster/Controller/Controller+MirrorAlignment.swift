@@ -32,7 +32,8 @@ extension Controller {
         for topic in survey.topics { alignment.align(topic, using: &generator) }
         var allowed = survey
         alignment.remarks += removeInvalidQuotas(from: &allowed)
-        let changes = RuleAlignment(of: mirror, settings, allowed, alignment.controller.image).changes
+        let changes = RuleAlignment(of: mirror, settings: settings, survey: allowed, image: alignment.controller.image)
+            .changes
         if changes.count > Controller.maximumAclsPerRequest {
             alignment.remarks.append("further ACLs follow in the next round")
         }

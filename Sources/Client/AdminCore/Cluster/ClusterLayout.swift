@@ -94,7 +94,7 @@ extension ClusterLayout {
 
 extension ClusterLayout {
     init(
-        _ brokers: [RegisteredBroker], _ cluster: ClusterMetadata, _ moving: [TopicPartition: OngoingReassignment],
+        brokers: [RegisteredBroker], cluster: ClusterMetadata, moving: [TopicPartition: OngoingReassignment],
         sizes: [Int32: [TopicPartition: Int64]]
     ) {
         var partitions: [TopicPartition: Partition] = [:]
@@ -129,7 +129,7 @@ extension ClusterAdmin {
         let listed = orFail(completion) { (moving: [TopicPartition: OngoingReassignment]) in
             let running = brokers.filter { !$0.isFenced && cluster.brokers[$0.id] != nil }
             replicaSizes(of: running.map(\.id)[...]) {
-                completion(.success(ClusterLayout(brokers, cluster, moving, sizes: $0)))
+                completion(.success(ClusterLayout(brokers: brokers, cluster: cluster, moving: moving, sizes: $0)))
             }
         }
         // The controller may be dead, and not fenced yet.

@@ -93,12 +93,14 @@ extension GroupHistory {
             return Event(
                 time: $0.time, firstTime: $0.firstTime < 0 ? $0.time : $0.firstTime, count: Int($0.count),
                 generation: $0.generation, kind: $0.kind,
-                member: hasMember ? Member($0.memberId, $0.instanceId, $0.clientId, $0.clientHost) : nil,
+                member: hasMember
+                    ? Member(id: $0.memberId, instance: $0.instanceId, client: $0.clientId, host: $0.clientHost) : nil,
                 reason: $0.reason)
         }
         awaited = row.awaited.map {
             Awaited(
-                member: Member($0.memberId, $0.instanceId, $0.clientId, $0.clientHost), task: $0.task,
+                member: Member(id: $0.memberId, instance: $0.instanceId, client: $0.clientId, host: $0.clientHost),
+                task: $0.task,
                 since: known($0.since), deadline: known($0.deadline), lastHeard: known($0.lastHeard),
                 sessionEnd: known($0.sessionEnd))
         }
@@ -107,7 +109,7 @@ extension GroupHistory {
 }
 
 extension GroupHistory.Member {
-    fileprivate init(_ id: String, _ instance: String?, _ client: String, _ host: String) {
+    fileprivate init(id: String, instance: String?, client: String, host: String) {
         self.id = id
         instanceId = instance
         clientId = client

@@ -22,7 +22,7 @@ extension GroupAdmin {
         at offsets: [TopicPartition: Int64], timeout: Interval? = nil,
         completion: @escaping (RecordTimes) -> Void
     ) {
-        let search = RecordTimeReader(client, offsets, completion)
+        let search = RecordTimeReader(client: client, offsets: offsets, completion: completion)
         search.start(timeout: timeout ?? client.configuration.callTimeout)
     }
 }
@@ -40,7 +40,7 @@ private final class RecordTimeReader: ConsumerDelegate {
     private var itself: RecordTimeReader?
 
     init(
-        _ client: Client, _ offsets: [TopicPartition: Int64], _ completion: @escaping (RecordTimes) -> Void
+        client: Client, offsets: [TopicPartition: Int64], completion: @escaping (RecordTimes) -> Void
     ) {
         self.client = client
         self.offsets = offsets

@@ -134,19 +134,20 @@ extension GroupAdmin {
     package func report(on group: String, completion: @escaping AdminCompletion<GroupReport>) {
         let described = orFail(completion) { (description: GroupDescription) in
             guard description.protocolType != GroupLock.protocolType else {
-                return measure(description, [:]) { completion(.success($0)) }
+                return measure(description, committed: [:]) { completion(.success($0)) }
             }
             guard description.kind != .share else {
                 let found = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
                     let starts = shares.mapValues { GroupOffset(offset: $0.start) }
                     addDetails(to: shares) { shares in
-                        measure(description, starts, shares) { completion(.success($0)) }
+                        measure(description, committed: starts, shares: shares) { completion(.success($0)) }
                     }
                 }
                 return progress(ofShareGroup: group, completion: found)
             }
             client.committedOffsets(
-                of: group, completion: orFail(completion) { measure(description, $0) { completion(.success($0)) } })
+                of: group,
+                completion: orFail(completion) { measure(description, committed: $0) { completion(.success($0)) } })
         }
         describe(group, completion: described)
     }
@@ -161,8 +162,8 @@ extension GroupAdmin {
     }
 
     private func measure(
-        _ description: GroupDescription, _ committed: [TopicPartition: GroupOffset],
-        _ shares: [TopicPartition: ShareProgress] = [:],
+        _ description: GroupDescription, committed: [TopicPartition: GroupOffset],
+        shares: [TopicPartition: ShareProgress] = [:],
         completion: @escaping (GroupReport) -> Void
     ) {
         let assigned = Set(description.members.flatMap(\.assignment))

@@ -205,7 +205,7 @@ extension GroupAdmin {
         func look(up position: StartPosition, onSuccess: @escaping (Offsets) -> Void) {
             client.admin.topics.offsets(of: partitions, at: position, completion: orFail(completion, onSuccess))
         }
-        func finish(_ earliest: Offsets, _ latest: Offsets, _ atTime: Offsets) {
+        func finish(earliest: Offsets, latest: Offsets, atTime: Offsets) {
             var bounds: [TopicPartition: OffsetBounds] = [:]
             for (partition, start) in earliest {
                 bounds[partition] = OffsetBounds(
@@ -216,8 +216,10 @@ extension GroupAdmin {
         }
         look(up: .earliest) { earliest in
             look(up: .latest) { latest in
-                guard case .time(let time) = target else { return finish(earliest, latest, [:]) }
-                look(up: .notOlderThan(time)) { finish(earliest, latest, $0) }
+                guard case .time(let time) = target else {
+                    return finish(earliest: earliest, latest: latest, atTime: [:])
+                }
+                look(up: .notOlderThan(time)) { finish(earliest: earliest, latest: latest, atTime: $0) }
             }
         }
     }

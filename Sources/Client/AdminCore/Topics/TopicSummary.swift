@@ -74,8 +74,8 @@ extension TopicSummary {
     }
 
     fileprivate init(
-        _ topic: ClusterMetadata.Topic, _ bounds: [TopicPartition: Range<Int64>],
-        _ sizes: [Int32: [TopicPartition: Int64]]
+        topic: ClusterMetadata.Topic, bounds: [TopicPartition: Range<Int64>],
+        sizes: [Int32: [TopicPartition: Int64]]
     ) {
         (name, id, isInternal, partitionCount) = (topic.name, topic.id, topic.isInternal, topic.partitions.count)
         replicationFactor = topic.partitions.map(\.replicas.count).min() ?? 0
@@ -117,7 +117,9 @@ extension TopicAdmin {
         client.bounds(of: cluster.allPartitions.filter { cluster.leader(of: $0) != nil }) { result in
             client.admin.cluster.replicaSizes(of: cluster.brokers.keys.sorted()[...]) { sizes in
                 let bounds = PartialList([result])
-                let topics = cluster.topics.values.map { TopicSummary($0, bounds.items.first ?? [:], sizes) }
+                let topics = cluster.topics.values.map {
+                    TopicSummary(topic: $0, bounds: bounds.items.first ?? [:], sizes: sizes)
+                }
                 completion(.success(PartialList(items: topics.sorted { $0.name < $1.name }, problems: bounds.problems)))
             }
         }

@@ -90,8 +90,8 @@ extension OffsetFetchResponse {
     /// The partitions of the one group, in the form of whatever version.
     private var rows: [Row] {
         func row(
-            _ topic: String, _ partition: Int32, _ offset: Int64, _ epoch: Int32, _ metadata: String?,
-            _ error: ErrorCode
+            topic: String, partition: Int32, offset: Int64, epoch: Int32, metadata: String?,
+            error: ErrorCode
         ) -> Row {
             let offset = GroupOffset(offset: offset, leaderEpoch: epoch, metadata: metadata ?? "")
             return (TopicPartition(topic: topic, partition: partition), offset, error)
@@ -99,15 +99,17 @@ extension OffsetFetchResponse {
         let old = topics.flatMap { topic in
             topic.partitions.map {
                 row(
-                    topic.name, $0.partitionIndex, $0.committedOffset, $0.committedLeaderEpoch, $0.metadata,
-                    $0.errorCode)
+                    topic: topic.name, partition: $0.partitionIndex, offset: $0.committedOffset,
+                    epoch: $0.committedLeaderEpoch, metadata: $0.metadata,
+                    error: $0.errorCode)
             }
         }
         let new = (groups.first?.topics ?? []).flatMap { topic in
             topic.partitions.map {
                 row(
-                    topic.name, $0.partitionIndex, $0.committedOffset, $0.committedLeaderEpoch, $0.metadata,
-                    $0.errorCode)
+                    topic: topic.name, partition: $0.partitionIndex, offset: $0.committedOffset,
+                    epoch: $0.committedLeaderEpoch, metadata: $0.metadata,
+                    error: $0.errorCode)
             }
         }
         return old + new

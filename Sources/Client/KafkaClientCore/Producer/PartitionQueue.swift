@@ -97,7 +97,7 @@ struct PartitionQueue {
     }
 
     /// The broker refused the batch for its size or for one of its records: its halves go instead, one after the other.
-    mutating func halve(_ id: Int, _ error: ErrorCode, _ packing: BatchPacking) {
+    mutating func halve(id: Int, error: ErrorCode, packing: BatchPacking) {
         guard let batch = remove(id) else { return }
         var (first, second) = batch.split(after: batch.records.count / 2, packing)
         first.lastFailure = error

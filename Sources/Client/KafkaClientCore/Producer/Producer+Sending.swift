@@ -245,7 +245,7 @@ extension Producer {
             let wait = state.backoff.next(using: &client.generator)
             state.queue.failed(sent.batchId, code, isInDoubt: error.isInDoubt, retryAt: client.loop.now + wait)
         } else if batch.records.count > 1, case .broker(let code) = error.code, blamesContent(code) {
-            state.queue.halve(sent.batchId, code, packing)
+            state.queue.halve(id: sent.batchId, error: code, packing: packing)
         } else {
             rejected = state.queue.rejected(sent.batchId)
         }

@@ -70,7 +70,7 @@ final class ShareSession {
         consumer.client.attempt(
             request, to: .node(node), timeout: consumer.client.configuration.requestTimeout, purpose: .fetch
         ) { [weak consumer, self] result in
-            guard let consumer, let response = check(result, \.errorCode, consumer) else { return }
+            guard let consumer, let response = check(result, code: \.errorCode, consumer: consumer) else { return }
             settle(response.errors, consumer)
             if isLast { restart() }
             finish(pauses: false, consumer)
@@ -89,12 +89,12 @@ final class ShareSession {
         let timeout = consumer.client.configuration.requestTimeout + .milliseconds(Int64(Self.fetchWaitMs))
         consumer.client.attempt(request, to: .node(node), timeout: timeout, purpose: .fetch) {
             [weak consumer, self] result in
-            guard let consumer, let response = check(result, \.errorCode, consumer) else { return }
+            guard let consumer, let response = check(result, code: \.errorCode, consumer: consumer) else { return }
             let rows = response.rows
             settle(
                 Dictionary(rows.map { ($0, ($1.acknowledgeErrorCode, $1.acknowledgeErrorMessage)) }) { $1 }, consumer)
             for (key, row) in rows where !consumer.isLeaving || row.errorCode == .none {
-                deliver(row, of: key, fetchedAt, consumer)
+                deliver(row, of: key, fetchedAt, consumer: consumer)
             }
             finish(
                 pauses: rows.contains { $1.errorCode != .none } && rows.allSatisfy { $1.acquiredRecords.isEmpty },
@@ -104,7 +104,7 @@ final class ShareSession {
 
     private func deliver(
         _ row: ShareFetchResponse.PartitionData, of key: PartitionKey, _ fetchedAt: MonotonicTime,
-        _ consumer: ShareConsumer
+        consumer: ShareConsumer
     ) {
         guard let partition = consumer.client.partition(key), row.errorCode != .none || !row.acquiredRecords.isEmpty
         else {
@@ -134,7 +134,7 @@ final class ShareSession {
 
     /// - Returns: nil if the session has ended.
     private func check<Response>(
-        _ result: Result<Response, ClientError>, _ code: (Response) -> ErrorCode, _ consumer: ShareConsumer
+        _ result: Result<Response, ClientError>, code: (Response) -> ErrorCode, consumer: ShareConsumer
     ) -> Response? {
         let group = "share group \(consumer.member.group)"
         switch result.flatMap({

@@ -27,7 +27,9 @@ enum DescribeConfigsHandler {
                 guard rowsLeft > 0 else { throw tooMany(limit: limit) }
                 let wanted = (resource.configurationKeys ?? []).isEmpty ? nil : resource.configurationKeys.map(Set.init)
                 let isWanted = { (name: String) in wanted?.contains(name) ?? true }
-                var found = try settings(of: resource, context, live, isWanted).filter { isWanted($0.name) }
+                var found = try settings(of: resource, context: context, live: live, isWanted: isWanted).filter {
+                    isWanted($0.name)
+                }
                 if wanted == nil { found.removeAll(where: \.isOwnNumberWithoutValue) }
                 rowsLeft -= found.count
                 guard rowsLeft >= 0 else { throw tooMany(limit: limit) }
@@ -56,7 +58,7 @@ enum DescribeConfigsHandler {
 
     /// - Parameter isWanted: saves work for topics, of which a request may name thousands.
     private static func settings(
-        of resource: Resource, _ context: RequestContext, _ live: LiveSettings, _ isWanted: (String) -> Bool
+        of resource: Resource, context: RequestContext, live: LiveSettings, isWanted: (String) -> Bool
     ) throws(ControllerError) -> [SettingDescription] {
         let (image, name, node) = (context.image, resource.resourceName, context.view.nodeID)
         if let denial = context.denial(of: .describeConfigs, on: .init(configured: resource.resourceType, name)) {

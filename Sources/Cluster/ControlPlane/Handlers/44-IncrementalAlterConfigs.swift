@@ -28,13 +28,14 @@ enum IncrementalAlterConfigsHandler {
         if refused.isEmpty, let change = onlyChange(of: BrokerSetting.metadataStore.name, body, context) {
             let store = change.configOperation == 0 ? change.value : nil
             return controllerChannel.moveMetadata(
-                to: store, isTrial: body.validateOnly, completion: respondLater(change.name, body, context))
+                to: store, isTrial: body.validateOnly,
+                completion: respondLater(key: change.name, body: body, context: context))
         }
         if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.recover", body, context),
             change.value == "true"
         {
             return controllerChannel.recoverMetadata(
-                isTrial: body.validateOnly, completion: respondLater(change.name, body, context))
+                isTrial: body.validateOnly, completion: respondLater(key: change.name, body: body, context: context))
         }
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         context.decide { [body, user = context.actingUser] controller, _ in
@@ -75,7 +76,7 @@ enum IncrementalAlterConfigsHandler {
 
     /// Lets the session wait until the returned function is given the outcome.
     private static func respondLater(
-        _ key: String, _ body: IncrementalAlterConfigsRequest, _ context: RequestContext
+        key: String, body: IncrementalAlterConfigsRequest, context: RequestContext
     ) -> (ControllerError?) -> Void {
         let respond: (IncrementalAlterConfigsResponse) -> Void = context.respondLater()
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)

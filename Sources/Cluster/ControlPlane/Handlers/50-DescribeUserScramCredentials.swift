@@ -24,14 +24,15 @@ enum DescribeUserScramCredentialsHandler {
         response.results = counts.sorted { $0.key < $1.key }.map { user, count in
             guard count == 1 else {
                 return row(
-                    user, .duplicateResource,
-                    "Cannot describe SCRAM credentials for the same user twice in a single request: \(user)")
+                    user: user, error: .duplicateResource,
+                    message: "Cannot describe SCRAM credentials for the same user twice in a single request: \(user)")
             }
             guard let credentials = users[user] else {
                 return row(
-                    user, .resourceNotFound, "Attempt to describe a user credential that does not exist: \(user)")
+                    user: user, error: .resourceNotFound,
+                    message: "Attempt to describe a user credential that does not exist: \(user)")
             }
-            var row = row(user, .none, "")
+            var row = row(user: user, error: .none, message: "")
             row.credentialInfos = ScramMechanism.allCases.compactMap { credentials[$0] }.map { credential in
                 var info = Response.CredentialInfo()
                 (info.mechanism, info.iterations) = (credential.mechanism.rawValue, credential.salting.iterations)
@@ -42,7 +43,7 @@ enum DescribeUserScramCredentialsHandler {
         context.respond(response)
     }
 
-    private static func row(_ user: Name, _ error: ErrorCode, _ message: String?)
+    private static func row(user: Name, error: ErrorCode, message: String?)
         -> Response.DescribeUserScramCredentialsResult
     {
         .init(ControllerError(error, message)) { $0.user = user.text }

@@ -47,19 +47,19 @@ enum DescribeQuorumHandler {
         row.leaderId = controller.rawValue
         row.leaderEpoch = position.controllerEpoch
         row.highWatermark = position.offset + 1
-        var voter = replica(controller, version, context)
+        var voter = replica(id: controller, version: version, context: context)
         voter.logEndOffset = row.highWatermark
         voter.lastFetchTimestamp = context.shard.loop.wallClockMs
         voter.lastCaughtUpTimestamp = voter.lastFetchTimestamp
         row.currentVoters = [voter]
         guard context.image.isShared else { return row }
         let others = context.image.brokers.values.filter { !$0.isFenced && $0.id != controller }.map(\.id).sorted()
-        row.observers = others.map { replica($0, version, context) }
+        row.observers = others.map { replica(id: $0, version: version, context: context) }
         return row
     }
 
     private static func replica(
-        _ id: NodeID, _ version: Int16, _ context: RequestContext
+        id: NodeID, version: Int16, context: RequestContext
     ) -> DescribeQuorumResponse.ReplicaState {
         var replica = DescribeQuorumResponse.ReplicaState()
         replica.replicaId = id.rawValue

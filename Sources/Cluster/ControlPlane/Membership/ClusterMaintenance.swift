@@ -35,8 +35,8 @@ final class ClusterMaintenance {
 
     /// - Parameter image: the metadata as it is now.
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ etcd: any EtcdClient, _ keys: LivenessKeys,
-        _ controllerEvents: ControllerEventManager,
+        context: BrokerContext, loop: EventLoop, etcd: any EtcdClient, keys: LivenessKeys,
+        controllerEvents: ControllerEventManager,
         image: @escaping () -> ClusterImage
     ) {
         self.context = context

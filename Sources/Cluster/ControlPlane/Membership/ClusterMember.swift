@@ -28,7 +28,7 @@ final class ClusterMember {
     ///   - kept: what the log directories still have of the last run.
     ///   - doubted: gets the brokers whose processes may have ended a moment ago, whenever these are others.
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ store: ClusterStore, _ controllerEvents: ControllerEventManager,
+        context: BrokerContext, loop: EventLoop, store: ClusterStore, controllerEvents: ControllerEventManager,
         kept: KeptReplicas,
         doubted: @escaping (Set<NodeID>) -> Void
     ) {
@@ -39,13 +39,17 @@ final class ClusterMember {
         let lease = OwnLease(
             etcd, EventLoopTimers(loop), key: keys.alive(context.nodeID),
             value: Array(context.incarnationID.description.utf8))
-        membership = Membership(context, loop, etcd, keys, lease, controllerEvents, kept: kept)
-        let care = ClusterMaintenance(context, loop, etcd, keys, controllerEvents) { [unowned store] in
+        membership = Membership(
+            context: context, loop: loop, etcd: etcd, keys: keys, lease: lease, controllerEvents: controllerEvents,
+            kept: kept)
+        let care = ClusterMaintenance(
+            context: context, loop: loop, etcd: etcd, keys: keys, controllerEvents: controllerEvents
+        ) { [unowned store] in
             store.follower.image
         }
         self.care = care
         neighbours = FailureDetector(
-            context, loop, etcd, keys, lease,
+            context: context, loop: loop, etcd: etcd, keys: keys, lease: lease,
             died: { [unowned care] peer in
                 care.fence([peer.id: peer.epoch], because: "two brokers find that its process has ended")
             }, doubted: doubted)

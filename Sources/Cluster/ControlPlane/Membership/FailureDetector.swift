@@ -30,7 +30,7 @@ final class FailureDetector {
     ///   - died: gets each broker whose process has ended, perhaps several times.
     ///   - doubted: gets the brokers whose processes may have ended a moment ago, whenever these are others.
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ etcd: any EtcdClient, _ keys: LivenessKeys, _ lease: OwnLease,
+        context: BrokerContext, loop: EventLoop, etcd: any EtcdClient, keys: LivenessKeys, lease: OwnLease,
         died: @escaping (PeerLink.Peer) -> Void, doubted: @escaping (Set<NodeID>) -> Void
     ) {
         self.context = context

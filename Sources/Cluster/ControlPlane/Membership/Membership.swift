@@ -52,8 +52,8 @@ final class Membership {
 
     /// - Parameter kept: what the log directories still have of the last run.
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ etcd: any EtcdClient, _ keys: LivenessKeys, _ lease: OwnLease,
-        _ controllerEvents: ControllerEventManager, kept: KeptReplicas
+        context: BrokerContext, loop: EventLoop, etcd: any EtcdClient, keys: LivenessKeys, lease: OwnLease,
+        controllerEvents: ControllerEventManager, kept: KeptReplicas
     ) {
         self.context = context
         self.loop = loop

@@ -40,7 +40,7 @@ final class VolumeReplacement {
     private var checks = 0
     private var reported: [TopicPartition] = []
 
-    init(_ context: BrokerContext, _ loop: EventLoop, _ follower: MetadataFollower) {
+    init(context: BrokerContext, loop: EventLoop, follower: MetadataFollower) {
         (self.context, self.loop, self.follower) = (context, loop, follower)
         securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.resolvers)
     }

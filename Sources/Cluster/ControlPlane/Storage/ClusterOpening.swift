@@ -20,7 +20,7 @@ struct ClusterOpening {
     private let hasFollowedBefore: Bool
 
     init(
-        _ context: BrokerContext, _ settings: ClusterSettings, _ loop: EventLoop, _ jobs: PoolJobs
+        context: BrokerContext, settings: ClusterSettings, loop: EventLoop, jobs: PoolJobs
     ) throws(StartupError) {
         (self.context, self.settings) = (context, settings)
         do {
@@ -29,7 +29,8 @@ struct ClusterOpening {
             let remembered = try files.compactMap { try $0.read() }.max { $0.position.offset < $1.position.offset }
             hasFollowedBefore = remembered?.position.offset ?? -1 >= 0
             store = ClusterStore(
-                context, try settings.makeClient(loop), settings, MetadataFollower(), remembered: remembered, loop, jobs
+                context: context, etcd: try settings.makeClient(loop), settings: settings, follower: MetadataFollower(),
+                remembered: remembered, loop: loop, jobs: jobs
             )
         } catch {
             throw StartupError(.environment, "the metadata in etcd cannot be followed: \(error)")

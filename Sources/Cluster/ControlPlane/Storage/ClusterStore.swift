@@ -26,8 +26,8 @@ final class ClusterStore {
     ///   - follower: follows the log once it is started.
     ///   - remembered: the newest entry that an earlier run has followed.
     init(
-        _ context: BrokerContext, _ etcd: any EtcdClient, _ settings: ClusterSettings, _ follower: MetadataFollower,
-        remembered: AppliedEntry?, _ loop: EventLoop, _ jobs: PoolJobs
+        context: BrokerContext, etcd: any EtcdClient, settings: ClusterSettings, follower: MetadataFollower,
+        remembered: AppliedEntry?, loop: EventLoop, jobs: PoolJobs
     ) {
         self.follower = follower
         self.etcd = etcd
@@ -43,7 +43,7 @@ final class ClusterStore {
             etcd, timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(), settings: logSettings,
             notify: notices.handle)
         self.metadataLog = metadataLog
-        copies = MetadataCopyWriter(context, loop, jobs) {
+        copies = MetadataCopyWriter(context: context, loop: loop, jobs: jobs) {
             let copy = metadataLog.copy(of: follower.image, clusterID: context.identity.id, time: loop.wallClockMs)
             return (metadataLog.newestEntry, copy)
         }

@@ -22,7 +22,7 @@ struct EmbeddedOpening {
     private var path: String { EmbeddedOpening.path(in: home) }
     static func path(in directory: BrokerDirectory) -> String { "\(directory.path)/metadata" }
 
-    init(_ context: BrokerContext, _ loop: EventLoop, _ jobs: PoolJobs) throws(StartupError) {
+    init(context: BrokerContext, loop: EventLoop, jobs: PoolJobs) throws(StartupError) {
         (self.context, self.loop, self.jobs) = (context, loop, jobs)
         let homes: [BrokerDirectory]
         do {

@@ -14,7 +14,7 @@ struct InterruptedMigrationToEtcd {
     private let settings: ClusterSettings
 
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ jobs: PoolJobs, _ successor: LogSuccessor
+        context: BrokerContext, loop: EventLoop, jobs: PoolJobs, successor: LogSuccessor
     ) throws(StartupError) {
         (self.context, self.loop, self.jobs, self.successor) = (context, loop, jobs, successor)
         settings = try context.clusterSettings(recorded: successor.address)
@@ -41,7 +41,8 @@ struct InterruptedMigrationToEtcd {
                 if try context.directoryOfCluster() != nil { return completion(.success(settings)) }
                 log.warning("the move of the metadata to etcd was interrupted: it goes on now")
                 let arrival = MetadataUpload(
-                    context, settings, try settings.makeClient(loop), id: successor.entry, loop, jobs)
+                    context: context, settings: settings, etcd: try settings.makeClient(loop), id: successor.entry,
+                    loop: loop, jobs: jobs)
                 arrival.run(image) { result in
                     completion(result.map { _ in settings }.mapError { StartupError(.environment, describe($0)) })
                 }

@@ -59,7 +59,7 @@ final class MetadataCopyWriter {
 
     /// - Parameter newest: the newest entry, and the metadata up to it if the broker could apply all entries.
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ jobs: PoolJobs,
+        context: BrokerContext, loop: EventLoop, jobs: PoolJobs,
         newest: @escaping () -> (entry: AppliedEntry, copy: MetadataCopy?)
     ) {
         (self.loop, self.jobs, self.newest) = (loop, jobs, newest)

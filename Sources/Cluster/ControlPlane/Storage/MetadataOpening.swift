@@ -67,7 +67,7 @@ struct MetadataOpening {
     private func open() {
         do throws(StartupError) {
             if let cluster = context.cluster, try !hasJournal() { return try openCluster(cluster) }
-            try EmbeddedOpening(context, loop, jobs).run { opened in
+            try EmbeddedOpening(context: context, loop: loop, jobs: jobs).run { opened in
                 switch opened {
                 case .success(let (journal, follower)): adopt(journal, follower)
                 case .failure(let error): completion(.failure(error))
@@ -87,9 +87,9 @@ struct MetadataOpening {
     }
 
     private func openCluster(_ settings: ClusterSettings) throws(StartupError) {
-        try ClusterOpening(context, settings, loop, jobs).run { opened in
+        try ClusterOpening(context: context, settings: settings, loop: loop, jobs: jobs).run { opened in
             switch opened {
-            case .success(let store): adopt(store.metadataLog, store.follower, .etcd(store))
+            case .success(let store): adopt(store.metadataLog, follower: store.follower, place: .etcd(store))
             case .failure(let error): completion(.failure(error))
             }
         }
@@ -99,10 +99,13 @@ struct MetadataOpening {
     private func adopt(_ journal: EmbeddedLog, _ follower: MetadataFollower) {
         do throws(StartupError) {
             if let successor = journal.successor {
-                return try InterruptedMigrationToEtcd(context, loop, jobs, successor).finish(follower.image, journal) {
-                    settled in
-                    do throws(StartupError) { try openCluster(try settled.get()) } catch { completion(.failure(error)) }
-                }
+                return try InterruptedMigrationToEtcd(context: context, loop: loop, jobs: jobs, successor: successor)
+                    .finish(follower.image, journal) {
+                        settled in
+                        do throws(StartupError) { try openCluster(try settled.get()) } catch {
+                            completion(.failure(error))
+                        }
+                    }
             }
             guard try context.cluster.map(isFormer) ?? true else {
                 let path = context.directoryList
@@ -112,7 +115,7 @@ struct MetadataOpening {
                         + "it into the first broker of a cluster by 'martlet cluster grow'; or choose an empty directory"
                 )
             }
-            adopt(journal, follower, .journal(journal))
+            adopt(journal, follower: follower, place: .journal(journal))
         } catch {
             completion(.failure(error))
         }
@@ -137,14 +140,14 @@ struct MetadataOpening {
         }
     }
 
-    private func adopt(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, _ place: Place) {
+    private func adopt(_ metadataLog: any MetadataLog, follower: MetadataFollower, place: Place) {
         let controller = Controller(configuration: context.configuration, image: follower.image)
         if let refusal = controller.refusalOfOpenStart(isAlone: place.isAlone) ?? controller.refusalOfStartWithoutBucket
         {
             return completion(.failure(StartupError(.configuration, refusal)))
         }
         admitDirectories(follower, isAlone: place.isAlone) { marker in
-            takeOverDirectories(follower.image, isAlone: place.isAlone, marker) { taken in
+            takeOverDirectories(image: follower.image, isAlone: place.isAlone, marker: marker) { taken in
                 switch taken {
                 case .success(let kept):
                     let home = Home(log: MovableLog(metadataLog, loop), jobs: jobs)
@@ -172,7 +175,7 @@ struct MetadataOpening {
             do throws(StartupError) { try giveUp(lost, follower.image) } catch { return completion(.failure(error)) }
             return admitted(nil)
         }
-        VolumeReplacement(context, loop, follower).wait { outcome in
+        VolumeReplacement(context: context, loop: loop, follower: follower).wait { outcome in
             guard outcome == .mayJoin else { return completion(.failure(idTaken(in: follower.image, isSet: true))) }
             Logger(label: "cluster").warning(
                 "this broker's log directories were replaced: it fetches its partitions from their leaders",
@@ -182,8 +185,8 @@ struct MetadataOpening {
     }
 
     private func takeOverDirectories(
-        _ image: ClusterImage, isAlone: Bool, _ marker: ReplacementMarker?,
-        _ completion: @escaping (Result<KeptReplicas, any Error>) -> Void
+        image: ClusterImage, isAlone: Bool, marker: ReplacementMarker?,
+        completion: @escaping (Result<KeptReplicas, any Error>) -> Void
     ) {
         let registered = image.brokers[context.nodeID]?.registration.incarnationId
         jobs.run(

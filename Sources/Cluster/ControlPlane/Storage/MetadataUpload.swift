@@ -19,9 +19,9 @@ struct MetadataUpload {
     private let notices: ClusterNotices
 
     init(
-        _ context: BrokerContext, _ settings: ClusterSettings, _ etcd: any EtcdClient, id: ProposalID,
-        _ loop: EventLoop,
-        _ jobs: PoolJobs
+        context: BrokerContext, settings: ClusterSettings, etcd: any EtcdClient, id: ProposalID,
+        loop: EventLoop,
+        jobs: PoolJobs
     ) {
         founder = LogFounder(
             etcd, timers: EventLoopTimers(loop), random: ProcessRandomNumberGenerator(),

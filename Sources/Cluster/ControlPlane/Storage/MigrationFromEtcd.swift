@@ -41,8 +41,8 @@ final class MigrationFromEtcd {
 
     /// - Parameter shrunk: gets the log of the broker when it is alone.
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ home: MetadataOpening.Home, _ store: ClusterStore,
-        _ proposals: ProposalQueue, shrunk: @escaping (EmbeddedLog) -> Void
+        context: BrokerContext, loop: EventLoop, home: MetadataOpening.Home, store: ClusterStore,
+        proposals: ProposalQueue, shrunk: @escaping (EmbeddedLog) -> Void
     ) {
         self.context = context
         self.loop = loop

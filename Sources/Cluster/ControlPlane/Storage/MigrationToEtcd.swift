@@ -49,8 +49,8 @@ final class MigrationToEtcd {
 
     /// - Parameter grown: gets the metadata in etcd, which `follower` follows from then on.
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ home: MetadataOpening.Home, _ journal: EmbeddedLog,
-        _ follower: MetadataFollower, grown: @escaping (ClusterStore) -> Void
+        context: BrokerContext, loop: EventLoop, home: MetadataOpening.Home, journal: EmbeddedLog,
+        follower: MetadataFollower, grown: @escaping (ClusterStore) -> Void
     ) {
         self.context = context
         self.loop = loop
@@ -82,7 +82,8 @@ final class MigrationToEtcd {
         }
         if !isTrial { (state, address) = (.preparing, settings.address) }
         do {
-            try prepare(settings, store, try settings.makeClient(loop), isTrial: isTrial, reply)
+            try prepare(
+                settings: settings, store: store, etcd: try settings.makeClient(loop), isTrial: isTrial, reply: reply)
         } catch {
             refuse("\(error)", isTrial: isTrial, reply)
         }
@@ -94,12 +95,13 @@ final class MigrationToEtcd {
     // MARK: Preparing
 
     private func prepare(
-        _ settings: ClusterSettings, _ store: String, _ etcd: any EtcdClient, isTrial: Bool,
-        _ reply: @escaping MoveReplies.Reply
+        settings: ClusterSettings, store: String, etcd: any EtcdClient, isTrial: Bool,
+        reply: @escaping MoveReplies.Reply
     ) throws {
         var random = ProcessRandomNumberGenerator()
         let successor = LogSuccessor(address: store, entry: ProposalID(.random(using: &random)))
-        let arrival = MetadataUpload(context, settings, etcd, id: successor.entry, loop, home.jobs)
+        let arrival = MetadataUpload(
+            context: context, settings: settings, etcd: etcd, id: successor.entry, loop: loop, jobs: home.jobs)
         if isTrial {
             return arrival.founder.check { problem in
                 reply(problem.map { ControllerError(.invalidConfig, "\($0)") })
@@ -110,7 +112,7 @@ final class MigrationToEtcd {
             if let problem { return refuse("\(problem)") }
             claimDirectories { [self] error in
                 if let error { return refuse("\(error)") }
-                endJournal(successor) { [self] in move(settings, etcd, arrival) }
+                endJournal(successor) { [self] in move(settings: settings, etcd: etcd, arrival: arrival) }
             }
         }
     }
@@ -157,12 +159,14 @@ final class MigrationToEtcd {
 
     // MARK: Moving
 
-    private func move(_ settings: ClusterSettings, _ etcd: any EtcdClient, _ arrival: MetadataUpload) {
+    private func move(settings: ClusterSettings, etcd: any EtcdClient, arrival: MetadataUpload) {
         state = .moving
         arrival.run(follower.image) { [self] result in
             switch result {
             case .success(let entry):
-                let store = ClusterStore(context, etcd, settings, follower, remembered: entry, loop, home.jobs)
+                let store = ClusterStore(
+                    context: context, etcd: etcd, settings: settings, follower: follower, remembered: entry, loop: loop,
+                    jobs: home.jobs)
                 store.metadataLog.follow(follower.receive) { [self] in arrive(store) }
             case .failure(let problem):
                 let error = ControllerError(.invalidRequest, "the metadata cannot change any more: \(problem)")

@@ -28,19 +28,19 @@ struct GroupAdministration {
     }
 
     /// Deletes a group without members, and its offsets.
-    func delete(_ name: Name, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>) {
+    func delete(groupID name: Name, token: ReplyToken, effects: inout Effects<GroupMachine>) {
         guard let group = store.groups[name] else {
             return effects.reply(token, .deleteGroup(.groupIdNotFound))
         }
         guard group.isEmpty else { return effects.reply(token, .deleteGroup(.nonEmptyGroup)) }
         for (topic, partition) in store.offsets.partitions(of: name) {
-            offsets.deleteOffset(name, topic, partition, &effects)
+            offsets.deleteOffset(groupID: name, topic: topic, partition: partition, effects: &effects)
         }
         for key in store.offsets.pending.keys where key.group == name {
-            store.write(.offset(key.stored, nil), &effects)
+            store.write(.offset(key.stored, nil), effects: &effects)
         }
-        store.deleteShares(of: name, &effects)
-        store.remove(name, group, &effects)
+        store.deleteShares(of: name, effects: &effects)
+        store.remove(groupID: name, group: group, effects: &effects)
         history.note(
             GroupEvent(time: effects.now.wall, generation: group.generation, kind: .deleted, reason: "on request"),
             of: name)
@@ -50,7 +50,7 @@ struct GroupAdministration {
     // MARK: Describing
 
     /// Handles DescribeGroups, for which only classic groups exist.
-    func describe(_ name: Name, _ client: GroupClient) -> DescribeGroupsResponse.DescribedGroup {
+    func describe(groupID name: Name, client: GroupClient) -> DescribeGroupsResponse.DescribedGroup {
         if case .classic(let group) = store.groups[name] { return group.description(named: name) }
         var row = DescribeGroupsResponse.DescribedGroup()
         row.groupId = name.text

@@ -21,7 +21,7 @@ final class GroupEventRecorder {
     }
 
     func note(
-        _ kind: GroupEvent.Kind, _ member: NotedMember?, _ reason: String, of name: Name, _ group: ClassicGroup,
+        _ kind: GroupEvent.Kind, member: NotedMember?, reason: String, of name: Name, group: ClassicGroup,
         _ now: CoordinatorTime
     ) {
         note(
@@ -31,7 +31,7 @@ final class GroupEventRecorder {
 
     /// Adds an event with the generation or epoch that the group has now.
     func note(
-        _ kind: GroupEvent.Kind, _ member: NotedMember?, _ reason: String, of name: Name, _ now: CoordinatorTime
+        _ kind: GroupEvent.Kind, member: NotedMember?, reason: String, of name: Name, _ now: CoordinatorTime
     ) {
         let epoch = store.groups[name]?.generation ?? -1
         note(
@@ -40,18 +40,18 @@ final class GroupEventRecorder {
 
     func remember(_ refusal: GroupRefusal, _ now: CoordinatorTime) {
         guard let memory = refusal.memory else { return }
-        noteRefusal(memory.error, memory.reason, memory.member, of: memory.group, now)
+        noteRefusal(memory.error, reason: memory.reason, member: memory.member, of: memory.group, now)
     }
 
     /// Adds a refused request to the history of its group. Groups that never existed get no history.
     func noteRefusal(
-        _ error: ErrorCode, _ reason: String, _ member: NotedMember, of name: Name, _ now: CoordinatorTime
+        _ error: ErrorCode, reason: String, member: NotedMember, of name: Name, _ now: CoordinatorTime
     ) {
         guard store.groups[name] != nil || histories.has(name) else { return }
         let event = GroupEvent(
             time: now.wall, generation: store.groups[name]?.generation ?? -1, kind: .refused, member: member,
             reason: "\(reason) (\(error))")
-        histories.note(event, error, of: name)
+        histories.note(event, error: error, of: name)
         notify(event, of: name)
     }
 
@@ -74,12 +74,12 @@ extension ModernMember {
 }
 
 extension NotedMember {
-    init(_ request: JoinGroupRequest, _ client: GroupClient) {
+    init(request: JoinGroupRequest, client: GroupClient) {
         self.init(
             id: request.member, instanceID: request.instance, clientID: Name(client.clientID), host: client.host)
     }
 
-    init(_ request: some ModernHeartbeat, _ client: GroupClient) {
+    init(request: some ModernHeartbeat, client: GroupClient) {
         self.init(
             id: request.member, instanceID: request.instance, clientID: Name(client.clientID), host: client.host)
     }

@@ -9,7 +9,7 @@ struct GroupExplainer {
     let store: GroupStore
     let history: GroupEventRecorder
 
-    func explain(_ name: Name, _ effects: Effects<GroupMachine>) -> GroupExplanation? {
+    func explain(groupID name: Name, effects: Effects<GroupMachine>) -> GroupExplanation? {
         let events = history.histories.events(of: name)
         guard let group = store.groups[name] else {
             guard !events.isEmpty else { return nil }
@@ -21,8 +21,8 @@ struct GroupExplainer {
             group: name.text, since: history.histories.since, type: group.typeName, state: group.stateName,
             generation: group.generation, events: events)
         switch group {
-        case .classic(let group): addAwaited(of: group, name, effects, to: &explanation)
-        case .modern(let group): addAwaited(of: group, name, effects, to: &explanation)
+        case .classic(let group): addAwaited(of: group, groupID: name, effects: effects, to: &explanation)
+        case .modern(let group): addAwaited(of: group, groupID: name, effects: effects, to: &explanation)
         }
         return explanation
     }
@@ -30,7 +30,7 @@ struct GroupExplainer {
     // MARK: Classic groups
 
     private func addAwaited(
-        of group: ClassicGroup, _ name: Name, _ effects: Effects<GroupMachine>,
+        of group: ClassicGroup, groupID name: Name, effects: Effects<GroupMachine>,
         to explanation: inout GroupExplanation
     ) {
         switch group.state {
@@ -42,7 +42,7 @@ struct GroupExplainer {
                 // A static member may be away until its session ends.
                 let deadline = member.instanceID == nil ? end : nil
                 explanation.awaited.append(
-                    awaited(member, of: group, name, "to join again", until: deadline, effects))
+                    awaited(member, of: group, groupID: name, task: "to join again", until: deadline, effects: effects))
             }
             for id in group.pendingMembers.sorted() {
                 explanation.awaited.append(
@@ -57,14 +57,15 @@ struct GroupExplainer {
             for member in group.orderedMembers where group.pendingSync.contains(member.id) {
                 let assigns = group.state == .completing && group.leader == member.id
                 let task = assigns ? "to assign the partitions" : "to ask for its assignment"
-                explanation.awaited.append(awaited(member, of: group, name, task, until: end, effects))
+                explanation.awaited.append(
+                    awaited(member, of: group, groupID: name, task: task, until: end, effects: effects))
             }
         }
     }
 
     private func awaited(
-        _ member: ClassicMember, of group: ClassicGroup, _ name: Name, _ task: String, until deadline: Int64?,
-        _ effects: Effects<GroupMachine>
+        _ member: ClassicMember, of group: ClassicGroup, groupID name: Name, task: String, until deadline: Int64?,
+        effects: Effects<GroupMachine>
     ) -> AwaitedMember {
         let sessionEnd = effects.moment(of: .classicMember(name, member: member.id))
         return AwaitedMember(
@@ -75,20 +76,22 @@ struct GroupExplainer {
     // MARK: Consumer groups
 
     private func addAwaited(
-        of group: ModernGroup, _ name: Name, _ effects: Effects<GroupMachine>,
+        of group: ModernGroup, groupID name: Name, effects: Effects<GroupMachine>,
         to explanation: inout GroupExplanation
     ) {
         if group.assignment.isTargetStale {
             explanation.awaitedUntil = effects.moment(of: .consumerAssignment(name))
         }
         for member in group.orderedMembers {
-            if let awaited = awaited(member, of: group, name, effects) { explanation.awaited.append(awaited) }
+            if let awaited = awaited(member, of: group, groupID: name, effects: effects) {
+                explanation.awaited.append(awaited)
+            }
         }
     }
 
     /// Returns nil if the member has nothing to do but to wait for others.
     private func awaited(
-        _ member: ModernMember, of group: ModernGroup, _ name: Name, _ effects: Effects<GroupMachine>
+        _ member: ModernMember, of group: ModernGroup, groupID name: Name, effects: Effects<GroupMachine>
     ) -> AwaitedMember? {
         let timer = GroupTimer.consumerRebalance(name, member: member.id)
         let timeout = store.sessionTimeout(of: member, in: name)
@@ -114,7 +117,7 @@ struct GroupExplainer {
             awaited.task = count == 1 ? "to give up a partition" : "to give up \(count) partitions"
             isTimed()
         case .unreleased:
-            guard !group.assignment.isWaiting(member.id, member.current) else { return nil }
+            guard !group.assignment.isWaiting(memberID: member.id, current: member.current) else { return nil }
             awaited.task = "to take partitions that others gave up"
         case .stable:
             guard member.current.epoch != group.assignment.targetEpoch else { return nil }

@@ -206,7 +206,7 @@ struct GroupHistories {
     mutating func note(_ event: GroupEvent, of group: Name) { change(group) { $0.note(event) } }
 
     /// Remembers that a request was refused, why and how often.
-    mutating func note(_ refusal: GroupEvent, _ error: ErrorCode, of group: Name) {
+    mutating func note(_ refusal: GroupEvent, error: ErrorCode, of group: Name) {
         change(group) { $0.note(GroupEvents.Refusal(error: error, event: refusal)) }
     }
 

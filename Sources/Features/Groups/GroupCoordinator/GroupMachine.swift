@@ -77,68 +77,80 @@ public struct GroupMachine: CoordinatorMachine {
     ) {
         // The shard that received the request has checked it already, but perhaps by older rules.
         switch command.refusal(by: store.rules).map(GroupOperation.refused) ?? command {
-        case .joinGroup(let request, let client): join(request, client, token, &effects)
-        case .syncGroup(let request, let client): sync(request, client, token, &effects)
-        case .heartbeat(let request, let client): heartbeat(request, client, token, &effects)
-        case .leaveGroup(let request, let client): leave(request, client, token, &effects)
+        case .joinGroup(let request, let client): join(request, client: client, token: token, effects: &effects)
+        case .syncGroup(let request, let client): sync(request, client: client, token: token, effects: &effects)
+        case .heartbeat(let request, let client): heartbeat(request, client: client, token: token, effects: &effects)
+        case .leaveGroup(let request, let client): leave(request, client: client, token: token, effects: &effects)
         case .consumerGroupHeartbeat(let request, let client):
-            effects.reply(token, .consumerGroupHeartbeat(modernHeartbeats.respond(to: request, client, &effects)))
+            effects.reply(
+                token,
+                .consumerGroupHeartbeat(modernHeartbeats.respond(to: request, client: client, effects: &effects))
+            )
         case .shareGroupHeartbeat(let request, let client):
-            effects.reply(token, .shareGroupHeartbeat(modernHeartbeats.respond(to: request, client, &effects)))
+            effects.reply(
+                token,
+                .shareGroupHeartbeat(modernHeartbeats.respond(to: request, client: client, effects: &effects)))
         case .streamsGroupHeartbeat(let request, let client):
-            effects.reply(token, .streamsGroupHeartbeat(streamsHeartbeat(request, client, &effects)))
+            effects.reply(token, .streamsGroupHeartbeat(streamsHeartbeat(request, client: client, effects: &effects)))
         case .updateTopologyDescription(let request):
-            effects.reply(token, .updateTopologyDescription(descriptions.update(request, &effects)))
-        case .describeShareGroup(let group): effects.reply(token, .describeShareGroup(admin.describeShare(Name(group))))
+            effects.reply(token, .updateTopologyDescription(descriptions.update(request, effects: &effects)))
+        case .describeShareGroup(let group):
+            effects.reply(token, .describeShareGroup(admin.describeShare(Name(group))))
         case .describeStreamsGroup(let group, let withTopologyDescription):
             let row = admin.describeStreams(Name(group), withTopologyDescription: withTopologyDescription)
             effects.reply(token, .describeStreamsGroup(row))
         case .shareState(let group, let command):
-            effects.reply(token, .shareState(ShareStateManager(store: store, group: group).handle(command, &effects)))
+            effects.reply(
+                token,
+                .shareState(ShareStateManager(store: store, group: group).handle(command, effects: &effects)))
         case .commitOffsets(let request, let client):
-            offsets.commit(request, by: .consumer(version: client.version), token, &effects)
+            offsets.commit(request, by: .consumer(version: client.version), token: token, effects: &effects)
         case .commitPendingOffsets(let request, let producer, let version):
             effects.transaction = .records(of: producer)
-            offsets.commit(request, by: .producer(version: version), token, &effects)
+            offsets.commit(request, by: .producer(version: version), token: token, effects: &effects)
         case .endTransaction(let marker):
             effects.transaction = .marker(marker)
             apply(marker, in: effects.version)
             effects.reply(token, .endTransaction)
         case .fetchOffsets(let request, let requiresStable):
             effects.reply(token, .fetchOffsets(offsets.fetch(request, requiresStable: requiresStable)))
-        case .deleteOffsets(let request): offsets.deleteOffsets(request, token, &effects)
+        case .deleteOffsets(let request): offsets.deleteOffsets(request, token: token, effects: &effects)
         case .describeGroup(let group, let client):
-            effects.reply(token, .describeGroup(admin.describe(Name(group), client)))
+            effects.reply(token, .describeGroup(admin.describe(groupID: Name(group), client: client)))
         case .describeConsumerGroup(let group):
             effects.reply(token, .describeConsumerGroup(admin.describeConsumer(Name(group))))
         case .listGroups(let request): effects.reply(token, .listGroups(list(request)))
-        case .deleteGroup(let group): admin.delete(Name(group), token, &effects)
+        case .deleteGroup(let group): admin.delete(groupID: Name(group), token: token, effects: &effects)
         case .explainGroup(let group):
-            let explanation = GroupExplainer(store: store, history: history).explain(Name(group), effects)
+            let explanation = GroupExplainer(store: store, history: history).explain(
+                groupID: Name(group), effects: effects)
             effects.reply(token, .explainGroup(explanation))
         case .refused(let refusal):
             history.remember(refusal, effects.now)
             effects.reply(token, refusal.reply)
         case .sampleLag(let sampling):
-            LagRecorder(machine: self).record(sampling, &effects)
+            LagRecorder(machine: self).record(sampling, effects: &effects)
             effects.reply(token, .sampleLag)
         case .metadataChanged(let image, let removedTopics):
-            store.metadataChanged(to: image, removedTopics)
-            offsets.deleteOffsets(of: removedTopics, &effects)
+            store.metadataChanged(to: image, removedTopics: removedTopics)
+            offsets.deleteOffsets(of: removedTopics, effects: &effects)
             if !removedTopics.isEmpty { store.deleteOrphanedShares(&effects) }
         case .rulesChanged(let rules): store.rules = rules
-        case .assigned(let result): modernReconciler.assigned(result, &effects)
+        case .assigned(let result): modernReconciler.assigned(result, effects: &effects)
         }
     }
 
     public mutating func expired(_ timer: GroupTimer, _ effects: inout Effects<GroupMachine>) {
         switch timer {
-        case .classicJoin(let group): classicRebalancer.joinPhaseEnded(group, &effects)
-        case .classicSync(let group): classicRebalancer.syncPhaseEnded(group, &effects)
-        case .classicMember(let group, let member): classicMembers.memberExpired(group, member, &effects)
-        case .consumerSession(let group, let member): modernMembers.sessionEnded(group, member, &effects)
-        case .consumerRebalance(let group, let member): modernMembers.rebalanceTimedOut(group, member, &effects)
-        case .consumerAssignment(let group): modernReconciler.assignmentDue(group, &effects)
+        case .classicJoin(let group): classicRebalancer.joinPhaseEnded(groupID: group, effects: &effects)
+        case .classicSync(let group): classicRebalancer.syncPhaseEnded(groupID: group, effects: &effects)
+        case .classicMember(let group, let member):
+            classicMembers.memberExpired(groupID: group, memberID: member, effects: &effects)
+        case .consumerSession(let group, let member):
+            modernMembers.sessionEnded(groupID: group, memberID: member, effects: &effects)
+        case .consumerRebalance(let group, let member):
+            modernMembers.rebalanceTimedOut(groupID: group, memberID: member, effects: &effects)
+        case .consumerAssignment(let group): modernReconciler.assignmentDue(groupID: group, effects: &effects)
         case .offsetExpiry:
             store.deleteOrphanedShares(&effects)
             offsets.expireOffsets(&effects)
@@ -149,7 +161,8 @@ public struct GroupMachine: CoordinatorMachine {
         _ note: GroupNote, failure: CoordinatorFailure?, _ effects: inout Effects<GroupMachine>
     ) {
         switch note {
-        case .classicGroup(let group, let written): classicRebalancer.writeEnded(group, written, failure, &effects)
+        case .classicGroup(let group, let written):
+            classicRebalancer.writeEnded(groupID: group, write: written, failure: failure, effects: &effects)
         }
     }
 
@@ -162,16 +175,16 @@ public struct GroupMachine: CoordinatorMachine {
         store.deleteOrphanedLagHistories(&effects)
         for (name, group) in store.groups.current {
             switch group {
-            case .classic(let group): classicMembers.loaded(name, group, &effects)
-            case .modern(let group): modernMembers.loaded(name, group, &effects)
+            case .classic(let group): classicMembers.loaded(groupID: name, group: group, effects: &effects)
+            case .modern(let group): modernMembers.loaded(groupID: name, group: group, effects: &effects)
             }
         }
     }
 
     private func streamsHeartbeat(
-        _ request: StreamsGroupHeartbeatRequest, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+        _ request: StreamsGroupHeartbeatRequest, client: GroupClient, effects: inout Effects<GroupMachine>
     ) -> StreamsHeartbeatReply {
-        var reply = modernHeartbeats.respond(to: request, client, &effects)
+        var reply = modernHeartbeats.respond(to: request, client: client, effects: &effects)
         let isMember = reply.response.errorCode == .none && request.memberEpoch >= 0
         guard isMember, client.version >= 1 else { return reply }
         reply.addSettings(store.settings(of: request.group), for: store.modern(request.group).members[request.member])
@@ -182,52 +195,65 @@ public struct GroupMachine: CoordinatorMachine {
     // MARK: Requests of the classic protocol, by the kind of their group
 
     private func join(
-        _ request: JoinGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+        _ request: JoinGroupRequest, client: GroupClient, token: ReplyToken, effects: inout Effects<GroupMachine>
     ) {
         switch store.groups[request.group] {
-        case nil: classicJoins.create(request, client, token, &effects)
-        case .classic(let group): classicJoins.join(group, request, client, token, &effects)
+        case nil: classicJoins.create(for: request, client: client, token: token, effects: &effects)
+        case .classic(let group):
+            classicJoins.join(group: group, request: request, client: client, token: token, effects: &effects)
         case .modern(let group) where group.kind == .share || group.kind == .streams && !group.members.isEmpty:
             effects.reply(
-                token, .joinGroup(.refusal(.inconsistentGroupProtocol, member: request.member, client.version)))
+                token,
+                .joinGroup(.refusal(.inconsistentGroupProtocol, member: request.member, version: client.version))
+            )
         case .modern(let group):
-            guard group.members.isEmpty else { return adapter.join(group, request, client, token, &effects) }
-            guard request.member.isEmpty else { return classicJoins.refuseUnknown(request, client, token, &effects) }
-            let classic = migration.convertEmptyToClassic(request.group, group, &effects)
-            classicJoins.join(classic, request, client, token, &effects)
+            guard group.members.isEmpty else {
+                return adapter.join(group: group, request: request, client: client, token: token, effects: &effects)
+            }
+            guard request.member.isEmpty else {
+                return classicJoins.refuseUnknown(request, client: client, token: token, effects: &effects)
+            }
+            let classic = migration.convertEmptyToClassic(groupID: request.group, group: group, effects: &effects)
+            classicJoins.join(group: classic, request: request, client: client, token: token, effects: &effects)
         }
     }
 
     private func sync(
-        _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+        _ request: SyncGroupRequest, client: GroupClient, token: ReplyToken, effects: inout Effects<GroupMachine>
     ) {
         switch store.groupWithClassicMembers(request.group) {
         case nil: effects.reply(token, .syncGroup(.refusal(.unknownMemberId)))
-        case .classic(let group): classicRebalancer.sync(group, request, client, token, &effects)
-        case .modern(let group): adapter.sync(group, request, client, token, &effects)
+        case .classic(let group):
+            classicRebalancer.sync(group: group, request: request, client: client, token: token, effects: &effects)
+        case .modern(let group):
+            adapter.sync(group: group, request: request, client: client, token: token, effects: &effects)
         }
     }
 
     private func heartbeat(
-        _ request: HeartbeatRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+        _ request: HeartbeatRequest, client: GroupClient, token: ReplyToken, effects: inout Effects<GroupMachine>
     ) {
         switch store.groupWithClassicMembers(request.group) {
         case nil: effects.reply(token, .heartbeat(HeartbeatResponse(.unknownMemberId)))
-        case .classic(let group): classicMembers.heartbeat(group, request, token, &effects)
-        case .modern(let group): adapter.heartbeat(group, request, client, token, &effects)
+        case .classic(let group):
+            classicMembers.heartbeat(group: group, request: request, token: token, effects: &effects)
+        case .modern(let group):
+            adapter.heartbeat(group: group, request: request, client: client, token: token, effects: &effects)
         }
     }
 
     private func leave(
-        _ request: LeaveGroupRequest, _ client: GroupClient, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+        _ request: LeaveGroupRequest, client: GroupClient, token: ReplyToken, effects: inout Effects<GroupMachine>
     ) {
         switch store.groupWithClassicMembers(request.group) {
         case nil:
             var response = LeaveGroupResponse()
             response.members = request.leaving(client.version).map { $0.left(.unknownMemberId) }
             effects.reply(token, .leaveGroup(response.flattened(for: client.version)))
-        case .classic(let group): classicMembers.leave(group, request, client, token, &effects)
-        case .modern(let group): adapter.leave(group, request, client, token, &effects)
+        case .classic(let group):
+            classicMembers.leave(group: group, request: request, client: client, token: token, effects: &effects)
+        case .modern(let group):
+            adapter.leave(group: group, request: request, client: client, token: token, effects: &effects)
         }
     }
 
@@ -262,19 +288,19 @@ public struct GroupMachine: CoordinatorMachine {
 
     /// Responds to the requests that wait in removed groups, and sets the missing deadlines of groups that were changed
     /// back: deadlines may have passed, or been cancelled, since the change that was reverted.
-    public mutating func reverted(because failure: CoordinatorFailure, _ effects: inout Effects<GroupMachine>) {
-        for group in displaced { group.release(failure.errorCode, &effects) }
+    public mutating func reverted(because failure: CoordinatorFailure, effects: inout Effects<GroupMachine>) {
+        for group in displaced { group.release(failure.errorCode, effects: &effects) }
         displaced.removeAll()
-        for name in restored.sorted() { startDeadlines(of: name, &effects) }
+        for name in restored.sorted() { startDeadlines(of: name, effects: &effects) }
         restored.removeAll()
     }
 
     /// Sets the deadlines of a group that are missing.
-    private func startDeadlines(of name: Name, _ effects: inout Effects<GroupMachine>) {
+    private func startDeadlines(of name: Name, effects: inout Effects<GroupMachine>) {
         switch store.groups[name] {
         case nil: break
-        case .classic(let group)?: classicMembers.startDeadlines(of: name, group, &effects)
-        case .modern(let group)?: modernMembers.startDeadlines(of: name, group, &effects)
+        case .classic(let group)?: classicMembers.startDeadlines(of: name, group: group, effects: &effects)
+        case .modern(let group)?: modernMembers.startDeadlines(of: name, group: group, effects: &effects)
         }
     }
 }

@@ -28,53 +28,53 @@ public enum GroupRecord: CoordinatorRecord {
         switch self {
         case .offset(let key, let value):
             // Only version 1 has a field for an explicit time of expiry.
-            return try pair(key, value, value?.expireTimestamp ?? -1 == -1 ? 4 : 1)
+            return try pair(key: key, value: value, version: value?.expireTimestamp ?? -1 == -1 ? 4 : 1)
         case .classicGroup(let group, let value):
             var key = GroupMetadataKey()
             key.group = group.text
-            return try pair(key, value, 4)
+            return try pair(key: key, value: value, version: 4)
         case .consumerGroup(let group, let value):
             var key = ConsumerGroupMetadataKey()
             key.groupId = group.text
-            return try pair(key, value, 0)
+            return try pair(key: key, value: value, version: 0)
         case .consumerPartitions(let group):
             var key = ConsumerGroupPartitionMetadataKey()
             key.groupId = group.text
-            return try pair(key, nil as ConsumerGroupPartitionMetadataValue?, 0)
+            return try pair(key: key, value: nil as ConsumerGroupPartitionMetadataValue?, version: 0)
         case .consumerMember(let group, let member, let value):
             var key = ConsumerGroupMemberMetadataKey()
             (key.groupId, key.memberId) = (group.text, member.text)
-            return try pair(key, value, 0)
+            return try pair(key: key, value: value, version: 0)
         case .consumerTarget(let group, let value):
             var key = ConsumerGroupTargetAssignmentMetadataKey()
             key.groupId = group.text
-            return try pair(key, value, 0)
+            return try pair(key: key, value: value, version: 0)
         case .consumerTargetMember(let group, let member, let value):
             var key = ConsumerGroupTargetAssignmentMemberKey()
             (key.groupId, key.memberId) = (group.text, member.text)
-            return try pair(key, value, 0)
+            return try pair(key: key, value: value, version: 0)
         case .consumerCurrent(let group, let member, let value):
             var key = ConsumerGroupCurrentMemberAssignmentKey()
             (key.groupId, key.memberId) = (group.text, member.text)
-            return try pair(key, value, 0)
+            return try pair(key: key, value: value, version: 0)
         case .kind(let group, let value):
             var key = GroupKindKey()
             key.groupId = group.text
-            return try pair(key, value, 0)
+            return try pair(key: key, value: value, version: 0)
         case .sharePartition(let group, let partition, let value):
             var key = SharePartitionKey()
             (key.groupId, key.topicId, key.partition) = (group.text, partition.topic, partition.partition)
-            return try pair(key, value, 0)
+            return try pair(key: key, value: value, version: 0)
         case .consumerPattern(let group, let pattern, let value):
             var key = ConsumerGroupRegularExpressionKey()
             (key.groupId, key.regularExpression) = (group.text, pattern.text)
-            return try pair(key, value, 0)
+            return try pair(key: key, value: value, version: 0)
         case .lagChunk(let key, let chunk): return (try key.encoded(), try chunk?.encoded())
         }
     }
 
     private func pair<Key: GroupKeyMessage, Value: KafkaMessage>(
-        _ key: Key, _ value: Value?, _ version: Int16
+        key: Key, value: Value?, version: Int16
     ) throws(EncodeError) -> (key: [UInt8], value: [UInt8]?) {
         (try key.stored(behind: Key.recordType, version: 0), try value?.stored(behind: version, version: version))
     }

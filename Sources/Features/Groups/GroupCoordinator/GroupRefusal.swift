@@ -16,7 +16,7 @@ public struct GroupRefusal: Sendable {
         let reason: String
     }
 
-    fileprivate init(_ reply: GroupReply, _ memory: Memory? = nil) {
+    fileprivate init(reply: GroupReply, memory: Memory? = nil) {
         self.reply = reply
         self.memory = memory
     }
@@ -29,49 +29,51 @@ extension GroupOperation {
     /// coordinator is ready, loads its log or is on another broker.
     public func refusal(by rules: GroupRules) -> GroupRefusal? {
         switch self {
-        case .joinGroup(let request, let client): request.refusal(client, rules)
+        case .joinGroup(let request, let client): request.refusal(client: client, rules: rules)
         case .syncGroup(let request, let client):
-            request.error(client.version).map { GroupRefusal(.syncGroup(.refusal($0))) }
+            request.error(client.version).map { GroupRefusal(reply: .syncGroup(.refusal($0))) }
         case .heartbeat(let request, _):
             GroupOperation.nameError(request.groupId).map { error in
                 var response = HeartbeatResponse()
                 response.errorCode = error
-                return GroupRefusal(.heartbeat(response))
+                return GroupRefusal(reply: .heartbeat(response))
             }
         case .leaveGroup(let request, _):
             GroupOperation.nameError(request.groupId).map { error in
                 var response = LeaveGroupResponse()
                 response.errorCode = error
-                return GroupRefusal(.leaveGroup(response))
+                return GroupRefusal(reply: .leaveGroup(response))
             }
         case .deleteOffsets(let request):
             GroupOperation.nameError(request.groupId).map { error in
                 var response = OffsetDeleteResponse()
                 response.errorCode = error
-                return GroupRefusal(.deleteOffsets(response))
+                return GroupRefusal(reply: .deleteOffsets(response))
             }
         case .consumerGroupHeartbeat(let request, let client):
-            request.refusal(client, rules, GroupReply.consumerGroupHeartbeat)
+            request.refusal(client: client, rules: rules, reply: GroupReply.consumerGroupHeartbeat)
         case .shareGroupHeartbeat(let request, let client):
-            request.refusal(client, rules, GroupReply.shareGroupHeartbeat)
+            request.refusal(client: client, rules: rules, reply: GroupReply.shareGroupHeartbeat)
         case .streamsGroupHeartbeat(let request, let client):
-            request.refusal(client, rules, GroupReply.streamsGroupHeartbeat)
+            request.refusal(client: client, rules: rules, reply: GroupReply.streamsGroupHeartbeat)
         case .updateTopologyDescription(let request):
-            request.refusal(by: rules).map { GroupRefusal(.updateTopologyDescription(.init(refusing: $0))) }
+            request.refusal(by: rules).map { GroupRefusal(reply: .updateTopologyDescription(.init(refusing: $0))) }
         case .describeShareGroup(let group):
             GroupOperation.nameError(group).map {
-                GroupRefusal(.describeShareGroup(.init(group, MemberRefusal($0, ""))))
+                GroupRefusal(
+                    reply: .describeShareGroup(.init(group: group, refusal: MemberRefusal(code: $0, message: ""))))
             }
         case .describeStreamsGroup(let group, _):
             GroupOperation.nameError(group).map {
-                GroupRefusal(.describeStreamsGroup(.init(group, MemberRefusal($0, ""))))
+                GroupRefusal(
+                    reply: .describeStreamsGroup(.init(group: group, refusal: MemberRefusal(code: $0, message: ""))))
             }
         case .describeConsumerGroup(let group):
             (rules.kinds.contains(.consumer) ? GroupOperation.nameError(group) : .unsupportedVersion).map { error in
                 var row = ConsumerGroupDescribeResponse.DescribedGroup()
                 row.groupId = group
                 row.errorCode = error
-                return GroupRefusal(.describeConsumerGroup(row))
+                return GroupRefusal(reply: .describeConsumerGroup(row))
             }
         // Offsets may belong to a group with an empty name, which can be described and deleted, too.
         case .commitOffsets, .fetchOffsets, .describeGroup, .deleteGroup: nil
@@ -84,9 +86,9 @@ extension GroupOperation {
 }
 
 extension JoinGroupRequest {
-    fileprivate func refusal(_ client: GroupClient, _ rules: GroupRules) -> GroupRefusal? {
+    fileprivate func refusal(client: GroupClient, rules: GroupRules) -> GroupRefusal? {
         guard !groupId.isEmpty else {
-            return GroupRefusal(.joinGroup(.refusal(.invalidGroupId, member: member, client.version)))
+            return GroupRefusal(reply: .joinGroup(.refusal(.invalidGroupId, member: member, version: client.version)))
         }
         let timeout = Int64(sessionTimeoutMs)
         guard timeout < rules.minimumSessionTimeout || timeout > rules.maximumSessionTimeout else { return nil }
@@ -95,8 +97,10 @@ extension JoinGroupRequest {
             group.max.session.timeout.ms, \(rules.minimumSessionTimeout) to \(rules.maximumSessionTimeout)
             """
         return GroupRefusal(
-            .joinGroup(.refusal(.invalidSessionTimeout, member: member, client.version)),
-            .init(group: group, member: NotedMember(self, client), error: .invalidSessionTimeout, reason: reason))
+            reply: .joinGroup(.refusal(.invalidSessionTimeout, member: member, version: client.version)),
+            memory: .init(
+                group: group, member: NotedMember(request: self, client: client), error: .invalidSessionTimeout,
+                reason: reason))
     }
 }
 
@@ -110,28 +114,29 @@ extension SyncGroupRequest {
 
 extension StreamsGroupTopologyDescriptionUpdateRequest {
     fileprivate func refusal(by rules: GroupRules) -> MemberRefusal? {
-        guard rules.kinds.contains(.streams) else { return MemberRefusal(.unsupportedVersion, "") }
-        if memberId.isEmpty { return MemberRefusal(.invalidRequest, "MemberId can't be empty.") }
-        if groupId.isEmpty { return MemberRefusal(.invalidRequest, "GroupId can't be empty.") }
+        guard rules.kinds.contains(.streams) else { return MemberRefusal(code: .unsupportedVersion, message: "") }
+        if memberId.isEmpty { return MemberRefusal(code: .invalidRequest, message: "MemberId can't be empty.") }
+        if groupId.isEmpty { return MemberRefusal(code: .invalidRequest, message: "GroupId can't be empty.") }
         let nodes = topologyDescription.subtopologies.lazy.flatMap(\.nodes)
         if nodes.contains(where: { TopologyNodeType(rawValue: $0.nodeType) == nil }) {
-            return MemberRefusal(.invalidRequest, "A node of the topology has an unknown type.")
+            return MemberRefusal(code: .invalidRequest, message: "A node of the topology has an unknown type.")
         }
         let areStoresValid = topologyDescription.globalStores.allSatisfy {
             $0.source.nodeType == TopologyNodeType.source.rawValue
                 && $0.processor.nodeType == TopologyNodeType.processor.rawValue
         }
-        return areStoresValid ? nil : MemberRefusal(.invalidRequest, "A global store needs a source and a processor.")
+        return areStoresValid
+            ? nil : MemberRefusal(code: .invalidRequest, message: "A global store needs a source and a processor.")
     }
 }
 
 extension ModernHeartbeat {
-    fileprivate func refusal(_ client: GroupClient, _ rules: GroupRules, _ reply: (Reply) -> GroupReply)
+    fileprivate func refusal(client: GroupClient, rules: GroupRules, reply: (Reply) -> GroupReply)
         -> GroupRefusal?
     {
         do throws(MemberRefusal) {
-            guard rules.kinds.contains(Self.kind) else { throw MemberRefusal(.unsupportedVersion, "") }
-            try check(client.version, rules)
+            guard rules.kinds.contains(Self.kind) else { throw MemberRefusal(code: .unsupportedVersion, message: "") }
+            try check(version: client.version, rules: rules)
             return nil
         } catch {
             // The history explains why members cannot join. A refused request to leave does not belong there.
@@ -139,8 +144,9 @@ extension ModernHeartbeat {
                 memberEpoch < 0
                 ? nil
                 : GroupRefusal.Memory(
-                    group: group, member: NotedMember(self, client), error: error.code, reason: error.message)
-            return GroupRefusal(reply(Self.reply(refusing: error)), memory)
+                    group: group, member: NotedMember(request: self, client: client), error: error.code,
+                    reason: error.message)
+            return GroupRefusal(reply: reply(Self.reply(refusing: error)), memory: memory)
         }
     }
 }

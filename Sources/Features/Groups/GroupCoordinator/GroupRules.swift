@@ -111,7 +111,7 @@ public struct GroupRules: Sendable {
         }
     }
 
-    func settings(of group: Name, _ kind: GroupKind) -> Overridable {
+    func settings(of group: Name, kind: GroupKind) -> Overridable {
         if let own = overrides[group]?[kind] { return own }
         guard let inherited = defaults[kind] else { preconditionFailure("every kind of group has defaults") }
         return inherited

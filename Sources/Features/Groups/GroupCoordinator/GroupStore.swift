@@ -39,7 +39,7 @@ final class GroupStore {
         topics = TopicMetadataCache(image)
     }
 
-    func metadataChanged(to image: ClusterImage, _ removedTopics: Set<Name>) {
+    func metadataChanged(to image: ClusterImage, removedTopics: Set<Name>) {
         topics.metadataChanged(
             to: image, createsOrDeletesTopics: !removedTopics.isEmpty || image.topics.count != self.image.topics.count)
         self.image = image
@@ -65,10 +65,13 @@ final class GroupStore {
     /// The error for a group that does not exist, or is of another kind.
     func absence(of name: Name, as kind: GroupKind) -> MemberRefusal {
         MemberRefusal(
-            .groupIdNotFound, "Group \(name) \(groups[name] == nil ? "not found" : "is not a \(kind.rawValue) group").")
+            code: .groupIdNotFound,
+            message: "Group \(name) \(groups[name] == nil ? "not found" : "is not a \(kind.rawValue) group").")
     }
 
-    func settings(of name: Name) -> GroupRules.Overridable { rules.settings(of: name, groups[name]?.kind ?? .consumer) }
+    func settings(of name: Name) -> GroupRules.Overridable {
+        rules.settings(of: name, kind: groups[name]?.kind ?? .consumer)
+    }
 
     func sessionTimeout(of member: ModernMember, in name: Name) -> Int64 {
         member.metadata.classic.map { Int64($0.sessionTimeout) } ?? settings(of: name).sessionTimeout
@@ -77,36 +80,36 @@ final class GroupStore {
     // MARK: Writing
 
     /// Writes a record and applies it.
-    func write(_ record: GroupRecord, _ effects: inout Effects<GroupMachine>) {
+    func write(_ record: GroupRecord, effects: inout Effects<GroupMachine>) {
         effects.write(record)
         guard case .records(let producer) = effects.transaction else { return apply(record, in: effects.version) }
         apply(record, pendingFor: producer.id, in: effects.version)
     }
 
     /// Removes an empty group and its records.
-    func remove(_ name: Name, _ group: Group, _ effects: inout Effects<GroupMachine>) {
-        deleteLagHistory(of: name, &effects)
+    func remove(groupID name: Name, group: Group, effects: inout Effects<GroupMachine>) {
+        deleteLagHistory(of: name, effects: &effects)
         switch group {
         case .classic:
             effects.write(.classicGroup(name, nil))
-            groups.set(name, nil, in: effects.version)
-        case .modern(let group): removeModern(name, group, &effects)
+            groups.set(name, to: nil, in: effects.version)
+        case .modern(let group): removeModern(groupID: name, group: group, effects: &effects)
         }
     }
 
     /// Deletes all records of a group.
-    func removeModern(_ name: Name, _ group: ModernGroup, _ effects: inout Effects<GroupMachine>) {
+    func removeModern(groupID name: Name, group: ModernGroup, effects: inout Effects<GroupMachine>) {
         let members = group.members.keys.sorted()
         for pattern in group.patterns.keys.sorted() {
-            write(.consumerPattern(name, pattern: pattern, nil), &effects)
+            write(.consumerPattern(name, pattern: pattern, nil), effects: &effects)
         }
-        for member in members { write(.consumerCurrent(name, member: member, nil), &effects) }
-        for member in members { write(.consumerTargetMember(name, member: member, nil), &effects) }
-        write(.consumerTarget(name, nil), &effects)
-        if group.hasPartitionsRecord { write(.consumerPartitions(name), &effects) }
-        for member in members { write(.consumerMember(name, member: member, nil), &effects) }
-        if group.kind != .consumer { write(.kind(name, nil), &effects) }
-        write(.consumerGroup(name, nil), &effects)
+        for member in members { write(.consumerCurrent(name, member: member, nil), effects: &effects) }
+        for member in members { write(.consumerTargetMember(name, member: member, nil), effects: &effects) }
+        write(.consumerTarget(name, nil), effects: &effects)
+        if group.hasPartitionsRecord { write(.consumerPartitions(name), effects: &effects) }
+        for member in members { write(.consumerMember(name, member: member, nil), effects: &effects) }
+        if group.kind != .consumer { write(.kind(name, nil), effects: &effects) }
+        write(.consumerGroup(name, nil), effects: &effects)
         (initialDelays[name], shutdowns[name]) = (nil, nil)
         descriptionBackoffs[name] = nil
         topics.invalidate(name)
@@ -121,10 +124,10 @@ final class GroupStore {
     }
 
     /// Deletes all records of a member.
-    func removeModernMember(_ name: Name, _ member: Name, _ effects: inout Effects<GroupMachine>) {
-        write(.consumerCurrent(name, member: member, nil), &effects)
-        write(.consumerTargetMember(name, member: member, nil), &effects)
-        write(.consumerMember(name, member: member, nil), &effects)
+    func removeModernMember(groupID name: Name, memberID member: Name, effects: inout Effects<GroupMachine>) {
+        write(.consumerCurrent(name, member: member, nil), effects: &effects)
+        write(.consumerTargetMember(name, member: member, nil), effects: &effects)
+        write(.consumerMember(name, member: member, nil), effects: &effects)
         awaited.remove(.consumerRebalance(name, member: member))
     }
 
@@ -136,8 +139,8 @@ final class GroupStore {
             let group = Name(key.group)
             // The first offset creates the group, if there is none.
             if value != nil, groups[group] == nil { groups.found(group, in: version) }
-            offsets.apply(key, value, in: version)
-        case .classicGroup(let group, let value): applyClassic(group, value, in: version)
+            offsets.apply(key, value: value, in: version)
+        case .classicGroup(let group, let value): applyClassic(groupID: group, value: value, in: version)
         case .sharePartition(let group, let partition, let value):
             shares.set(value, group: group, partition: partition, in: version)
         case .lagChunk(let key, let chunk): applyLagChunk(chunk, of: key.group, in: version)
@@ -158,18 +161,18 @@ final class GroupStore {
         for group in offsets.apply(marker, in: version) where groups[group] == nil { groups.found(group, in: version) }
     }
 
-    private func applyClassic(_ name: Name, _ value: GroupMetadataValue?, in version: StateVersion) {
+    private func applyClassic(groupID name: Name, value: GroupMetadataValue?, in version: StateVersion) {
         switch groups[name] {
         // A group that becomes a consumer group deletes its classic record. The consumer group stays.
         case .modern where value == nil: return
-        default: groups.set(name, value.map { .classic(ClassicGroup($0)) }, in: version)
+        default: groups.set(name, to: value.map { .classic(ClassicGroup($0)) }, in: version)
         }
     }
 
     private func applyModern(_ record: GroupRecord, in version: StateVersion) {
         let name = record.group
         if case .consumerGroup(_, nil) = record {
-            if case .modern = groups[name] { groups.set(name, nil, in: version) }
+            if case .modern = groups[name] { groups.set(name, to: nil, in: version) }
             return
         }
         var group: ModernGroup
@@ -181,7 +184,7 @@ final class GroupStore {
             group = ModernGroup()
         }
         group.apply(record)
-        groups.set(name, .modern(group), in: version)
+        groups.set(name, to: .modern(group), in: version)
     }
 }
 

@@ -14,7 +14,7 @@ struct GroupTable {
 
     subscript(name: Name) -> Group? { groups[name] }
 
-    mutating func set(_ name: Name, _ group: Group?, in version: StateVersion) {
+    mutating func set(_ name: Name, to group: Group?, in version: StateVersion) {
         let previous = groups.set(name, group, in: version)
         tally.replace(previous, by: group)
     }
@@ -23,7 +23,7 @@ struct GroupTable {
     /// member has joined.
     mutating func found(_ name: Name, in version: StateVersion) {
         let group = ClassicGroup()
-        set(name, .classic(group), in: .loaded)
+        set(name, to: .classic(group), in: .loaded)
         founded.append((name, group), in: version)
     }
 
@@ -46,7 +46,7 @@ struct GroupTable {
         self.founded.revert(to: version) { founded.append($0) }
         for (name, group) in founded where group.isUnused {
             // Another group may have the name by now.
-            if case .classic(let current)? = groups[name], current === group { set(name, nil, in: .loaded) }
+            if case .classic(let current)? = groups[name], current === group { set(name, to: nil, in: .loaded) }
         }
         return (names, undone.filter { $0.tally == nil })
     }
@@ -59,28 +59,28 @@ final class GroupTally {
     func replace(_ previous: Group?, by group: Group?) {
         if case .classic(let classic)? = previous { classic.tally = nil }
         if case .classic(let classic)? = group { classic.tally = self }
-        count(previous, -1)
-        count(group, 1)
+        count(group: previous, change: -1)
+        count(group: group, change: 1)
     }
 
     /// A classic group that is counted here has changed its state.
     func moved(from previous: ClassicGroup.State, to state: ClassicGroup.State) {
-        change(&counts.classic, previous.name, -1)
-        change(&counts.classic, state.name, 1)
+        change(&counts.classic, state: previous.name, by: -1)
+        change(&counts.classic, state: state.name, by: 1)
     }
 
-    private func count(_ group: Group?, _ change: Int) {
+    private func count(group: Group?, change: Int) {
         switch group {
         case nil: break
-        case .classic(let group)?: self.change(&counts.classic, group.state.name, change)
+        case .classic(let group)?: self.change(&counts.classic, state: group.state.name, by: change)
         case .modern(let group)?:
-            self.change(&counts.modern[group.kind, default: [:]], group.stateName, change)
+            self.change(&counts.modern[group.kind, default: [:]], state: group.stateName, by: change)
             if counts.modern[group.kind]?.isEmpty == true { counts.modern[group.kind] = nil }
         }
     }
 
     /// Removes a count that reaches zero.
-    private func change(_ counts: inout [String: Int], _ state: String, _ change: Int) {
+    private func change(_ counts: inout [String: Int], state: String, by change: Int) {
         let count = counts[state, default: 0] + change
         precondition(count >= 0, "a group is counted before it is removed")
         counts[state] = count == 0 ? nil : count

@@ -62,7 +62,7 @@ struct LagRecorder {
     let machine: GroupMachine
     private var store: GroupStore { machine.store }
 
-    func record(_ sampling: LagSampling, _ effects: inout Effects<GroupMachine>) {
+    func record(_ sampling: LagSampling, effects: inout Effects<GroupMachine>) {
         for name in sampling.groups {
             // The group may have been deleted while the ends of its logs were looked up.
             guard let group = machine.measure(name) else { continue }
@@ -71,18 +71,18 @@ struct LagRecorder {
             let lag = topicBytes <= Self.maximumTopicBytes ? group.lag(logEnds: sampling.logEnds) : nil
             let ring = store.lagRings[name] ?? LagRing()
             if let chunk = ring.chunk(recording: lag, of: topics, in: sampling.slot) {
-                write(chunk, of: name, &effects)
+                write(chunk, of: name, effects: &effects)
             }
         }
         if sampling.completesRound, !store.lagRings.current.isEmpty {
             let rounds = store.lagRings[nil] ?? LagRing()
-            write(rounds.chunk(completingRoundIn: sampling.slot), of: nil, &effects)
+            write(rounds.chunk(completingRoundIn: sampling.slot), of: nil, effects: &effects)
         }
     }
 
-    private func write(_ chunk: LagChunk, of group: Name?, _ effects: inout Effects<GroupMachine>) {
+    private func write(_ chunk: LagChunk, of group: Name?, effects: inout Effects<GroupMachine>) {
         effects.separate()
-        store.write(.lagChunk(LagChunkKey(group: group, position: chunk.position), chunk), &effects)
+        store.write(.lagChunk(LagChunkKey(group: group, position: chunk.position), chunk), effects: &effects)
     }
 }
 
@@ -115,10 +115,10 @@ extension GroupStore {
         lagRings.set(group, ring, in: version)
     }
 
-    func deleteLagHistory(of group: Name, _ effects: inout Effects<GroupMachine>) {
+    func deleteLagHistory(of group: Name, effects: inout Effects<GroupMachine>) {
         guard lagRings[group] != nil else { return }
         for position in 0..<LagRing.chunkCount {
-            write(.lagChunk(LagChunkKey(group: group, position: position), nil), &effects)
+            write(.lagChunk(LagChunkKey(group: group, position: position), nil), effects: &effects)
         }
     }
 
@@ -127,7 +127,7 @@ extension GroupStore {
     func deleteOrphanedLagHistories(_ effects: inout Effects<GroupMachine>) {
         for case let group? in lagRings.current.keys where groups[group] == nil {
             effects.separate()
-            deleteLagHistory(of: group, &effects)
+            deleteLagHistory(of: group, effects: &effects)
         }
     }
 }

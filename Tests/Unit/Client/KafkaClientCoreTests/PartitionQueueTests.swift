@@ -122,7 +122,7 @@ struct PartitionQueueTests {
         var queue = startedQueue([])
         for ordinals in [[0, 1, 2, 3, 4], [5, 6]] { queue.enqueue(batch(ordinals: ordinals)) }
         #expect(try take(&queue) == ["0:0/1", "5:0/6"])
-        queue.halve(0, .messageTooLarge, packing)
+        queue.halve(id: 0, error: .messageTooLarge, packing: packing)
         queue.failed(5, .outOfOrderSequenceNumber, retryAt: now)
         for (id, sequence) in [(0, 1), (2, 3), (5, 6)] {
             #expect(try take(&queue) == ["\(id):0/\(sequence)"])

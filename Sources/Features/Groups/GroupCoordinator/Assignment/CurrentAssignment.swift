@@ -55,7 +55,9 @@ struct CurrentAssignment: Sendable, Equatable {
     func accepts(epoch received: Int32, owned: PartitionSet?) -> Bool {
         if received == 0 || received == epoch { return true }
         guard received < epoch, received == previousEpoch, let owned else { return false }
-        return owned.allSatisfy { topic, partitions in partitions.allSatisfy { assigned.contains(topic, $0) } }
+        return owned.allSatisfy { topic, partitions in
+            partitions.allSatisfy { assigned.contains(topic: topic, partition: $0) }
+        }
     }
 
     func isReconciled(to targetEpoch: Int32) -> Bool { state == .stable && epoch == targetEpoch }
@@ -77,7 +79,7 @@ struct ReconciliationGoal {
     fileprivate func isOwned(anyOf partitions: DatedPartitions) -> Bool {
         guard let owned else { return true }
         return owned.contains { topic, indexes in
-            indexes.contains { partitions.contains(topic, $0) }
+            indexes.contains { partitions.contains(topic: topic, partition: $0) }
         }
     }
 }
@@ -108,7 +110,7 @@ extension CurrentAssignment {
         var result = kept
         var waits = false
         for (topic, partitions) in target {
-            for partition in partitions where !kept.contains(topic, partition) {
+            for partition in partitions where !kept.contains(topic: topic, partition: partition) {
                 if goal.isFree(TopicIDPartition(topic: topic, partition: partition)) {
                     result[topic, default: [:]][partition] = goal.epoch
                 } else {

@@ -99,11 +99,11 @@ struct GroupAssignment: Sendable, Equatable {
     }
 
     /// Whether the member waits for a partition that another member still holds.
-    func isWaiting(_ id: Name, _ current: CurrentAssignment) -> Bool {
+    func isWaiting(memberID id: Name, current: CurrentAssignment) -> Bool {
         guard current.state == .unreleased else { return false }
         return (targets[id] ?? [:]).contains { topic, partitions in
             partitions.contains { partition in
-                !current.assigned.contains(topic, partition)
+                !current.assigned.contains(topic: topic, partition: partition)
                     && holders[TopicIDPartition(topic: topic, partition: partition)] != nil
             }
         }

@@ -17,9 +17,9 @@ public struct TopicIDPartition: Hashable, Sendable {
 extension [UUID: Set<Int32>] {
     var partitionCount: Int { values.reduce(0) { $0 + $1.count } }
 
-    func contains(_ topic: UUID, _ partition: Int32) -> Bool { self[topic]?.contains(partition) ?? false }
+    func contains(topic: UUID, partition: Int32) -> Bool { self[topic]?.contains(partition) ?? false }
 
-    mutating func insert(_ topic: UUID, _ partition: Int32) { self[topic, default: []].insert(partition) }
+    mutating func insert(topic: UUID, partition: Int32) { self[topic, default: []].insert(partition) }
 
     /// Ordered by topic id and partition.
     var ordered: [(topic: UUID, partitions: [Int32])] {
@@ -36,7 +36,7 @@ extension [UUID: Set<Int32>] {
 extension [UUID: [Int32: Int32]] {
     var partitionCount: Int { values.reduce(0) { $0 + $1.count } }
 
-    func contains(_ topic: UUID, _ partition: Int32) -> Bool { self[topic]?[partition] != nil }
+    func contains(topic: UUID, partition: Int32) -> Bool { self[topic]?[partition] != nil }
 
     var withoutEpochs: PartitionSet { mapValues { Set($0.keys) } }
 

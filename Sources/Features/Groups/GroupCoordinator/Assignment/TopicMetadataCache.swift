@@ -26,14 +26,14 @@ struct TopicMetadataCache {
     }
 
     /// Whether the last refresh of the group was with this metadata, and had this result.
-    func isCurrent(_ hash: Int64, of group: Name, _ image: ClusterImage) -> Bool {
+    func isCurrent(_ hash: Int64, of group: Name, image: ClusterImage) -> Bool {
         guard let last = refreshes[group] else { return false }
         return last.version == image.position.offset && last.hash == hash
     }
 
     /// Returns the hash of a group's topics, and remembers it for `isCurrent`.
-    mutating func refresh(_ group: Name, topics: Set<Name>, _ image: ClusterImage) -> Int64 {
-        let hash = hash(of: topics, image)
+    mutating func refresh(groupID group: Name, topics: Set<Name>, image: ClusterImage) -> Int64 {
+        let hash = hash(of: topics, image: image)
         refreshes[group] = Refresh(version: image.position.offset, hash: hash)
         return hash
     }
@@ -41,11 +41,11 @@ struct TopicMetadataCache {
     mutating func invalidate(_ group: Name) { refreshes[group] = nil }
 
     /// The hash of those topics that exist; 0 if none does.
-    private mutating func hash(of topics: Set<Name>, _ image: ClusterImage) -> Int64 {
+    private mutating func hash(of topics: Set<Name>, image: ClusterImage) -> Int64 {
         var hash = StableHash()
         var isEmpty = true
         for topic in topics.sorted() {
-            guard let part = topicHashes[topic] ?? topicHash(topic, image) else { continue }
+            guard let part = topicHashes[topic] ?? topicHash(of: topic, image: image) else { continue }
             topicHashes[topic] = part
             hash.combine(UInt64(bitPattern: part))
             isEmpty = false
@@ -54,7 +54,7 @@ struct TopicMetadataCache {
     }
 
     /// The hash of everything about a topic that matters to an assignment; nil if the topic does not exist.
-    private func topicHash(_ name: Name, _ image: ClusterImage) -> Int64? {
+    private func topicHash(of name: Name, image: ClusterImage) -> Int64? {
         guard let topic = image.topics[name.text] else { return nil }
         var hash = StableHash()
         hash.combine(topic.id.high)

@@ -112,13 +112,13 @@ final class ClassicGroup {
     private func put(_ member: ClassicMember) -> ClassicMember? {
         let previous = members.updateValue(member, forKey: member.id)
         guard previous?.protocols != member.protocols else { return previous }
-        if let previous { count(previous.protocols, -1) }
-        count(member.protocols, 1)
+        if let previous { count(previous.protocols, change: -1) }
+        count(member.protocols, change: 1)
         return previous
     }
 
     /// Removes the counts that reach zero.
-    private func count(_ protocols: [ClassicProtocol], _ change: Int) {
+    private func count(_ protocols: [ClassicProtocol], change: Int) {
         for name in Set(protocols.lazy.map(\.name)) {
             let count = supporters[name, default: 0] + change
             supporters[name] = count == 0 ? nil : count
@@ -145,7 +145,7 @@ final class ClassicGroup {
         pendingMembers.remove(id)
         pendingSync.remove(id)
         guard let member = members.removeValue(forKey: id) else { return nil }
-        count(member.protocols, -1)
+        count(member.protocols, change: -1)
         if member.isJoining { joiningCount -= 1 }
         if let instance = member.instanceID, instances[instance] == id { instances[instance] = nil }
         if leader == id { leader = members.values.min { $0.order < $1.order }?.id }
@@ -182,7 +182,7 @@ final class ClassicGroup {
     }
 
     /// Checks that the group has the member, and that the instance id belongs to it.
-    func check(_ member: Name, _ instance: Name?) -> ErrorCode {
+    func check(memberID member: Name, instanceID instance: Name?) -> ErrorCode {
         if let instance {
             guard let current = instances[instance] else { return .unknownMemberId }
             if current != member { return .fencedInstanceId }
@@ -193,7 +193,7 @@ final class ClassicGroup {
     func checkCommit(_ request: OffsetCommitRequest, by committer: Committer) -> ErrorCode {
         if request.generationIdOrMemberEpoch < 0, state == .empty { return .none }
         guard request.namesMember else { return .unknownMemberId }
-        let error = check(request.member, request.instance)
+        let error = check(memberID: request.member, instanceID: request.instance)
         if error != .none { return error }
         if request.generationIdOrMemberEpoch != generation { return .illegalGeneration }
         return state == .completing && !committer.isProducer ? .rebalanceInProgress : .none
@@ -202,7 +202,7 @@ final class ClassicGroup {
     // MARK: Protocols
 
     /// Whether a member with these protocols can join the group.
-    func accepts(_ type: Name, _ protocols: [ClassicProtocol]) -> Bool {
+    func accepts(protocolType type: Name, protocols: [ClassicProtocol]) -> Bool {
         if members.isEmpty { return !type.isEmpty && !protocols.isEmpty }
         guard type == protocolType else { return false }
         return protocols.contains { isKnownToAll($0.name) }

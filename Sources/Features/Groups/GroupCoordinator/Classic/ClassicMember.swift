@@ -37,7 +37,7 @@ struct ClassicMember {
         var version: Int16
     }
 
-    init(_ request: JoinGroupRequest, _ client: GroupClient, id: Name) {
+    init(request: JoinGroupRequest, client: GroupClient, id: Name) {
         self.id = id
         instanceID = request.instance
         clientID = client.clientID
@@ -72,7 +72,7 @@ struct ClassicMember {
 
     func metadata(for name: Name) -> [UInt8]? { protocols.first { $0.name == name }?.metadata }
 
-    mutating func update(_ request: JoinGroupRequest, _ client: GroupClient) {
+    mutating func update(_ request: JoinGroupRequest, client: GroupClient) {
         clientID = client.clientID
         host = client.host
         (sessionTimeout, rebalanceTimeout) = request.timeouts

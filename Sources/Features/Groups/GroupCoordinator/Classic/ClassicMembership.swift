@@ -10,13 +10,13 @@ struct ClassicMembership {
     let rebalancer: ClassicRebalancer
 
     func heartbeat(
-        _ group: ClassicGroup, _ request: HeartbeatRequest, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+        group: ClassicGroup, request: HeartbeatRequest, token: ReplyToken, effects: inout Effects<GroupMachine>
     ) {
-        var error = group.check(request.member, request.instance)
+        var error = group.check(memberID: request.member, instanceID: request.instance)
         if error == .none, group.state == .empty { error = .unknownMemberId }
         if error == .none, request.generationId != group.generation { error = .illegalGeneration }
         if error == .none {
-            group.renewSession(of: request.member, in: request.group, &effects)
+            group.renewSession(of: request.member, in: request.group, effects: &effects)
             if group.state == .preparing { error = .rebalanceInProgress }
         }
         effects.reply(token, .heartbeat(HeartbeatResponse(error)))
@@ -25,20 +25,21 @@ struct ClassicMembership {
     // MARK: Leaving
 
     func leave(
-        _ group: ClassicGroup, _ request: LeaveGroupRequest, _ client: GroupClient, _ token: ReplyToken,
-        _ effects: inout Effects<GroupMachine>
+        group: ClassicGroup, request: LeaveGroupRequest, client: GroupClient, token: ReplyToken,
+        effects: inout Effects<GroupMachine>
     ) {
         var response = LeaveGroupResponse()
         for identity in request.leaving(client.version) {
-            response.members.append(identity.left(leave(identity, group, request.group, &effects)))
+            response.members.append(
+                identity.left(leave(identity, group: group, groupID: request.group, effects: &effects)))
         }
-        rebalancer.completeJoinIfAllJoined(request.group, group, &effects)
+        rebalancer.completeJoinIfAllJoined(groupID: request.group, group: group, effects: &effects)
         effects.reply(token, .leaveGroup(response.flattened(for: client.version)))
     }
 
     private func leave(
-        _ identity: LeaveGroupRequest.MemberIdentity, _ group: ClassicGroup, _ name: Name,
-        _ effects: inout Effects<GroupMachine>
+        _ identity: LeaveGroupRequest.MemberIdentity, group: ClassicGroup, groupID name: Name,
+        effects: inout Effects<GroupMachine>
     ) -> ErrorCode {
         var id = identity.member
         if id.isEmpty, let instance = identity.instance {
@@ -48,54 +49,58 @@ struct ClassicMembership {
             effects.cancel(.classicMember(name, member: id))
             return .none
         }
-        let error = group.check(id, identity.instance)
+        let error = group.check(memberID: id, instanceID: identity.instance)
         guard error == .none else { return error }
         let (reason, member) = (identity.reason ?? "asked to leave", group[id]?.noted)
-        history.note(.left, member, reason, of: name, group, effects.now)
-        removeMember(id, of: group, name, &effects)
-        rebalancer.rebalance(name, group, because: "member \(id) left: \(reason)", by: member, &effects)
+        history.note(.left, member: member, reason: reason, of: name, group: group, effects.now)
+        removeMember(id, of: group, groupID: name, effects: &effects)
+        rebalancer.rebalance(
+            groupID: name, group: group, because: "member \(id) left: \(reason)", by: member, effects: &effects)
         return .none
     }
 
     /// Removes a member and responds to its waiting requests.
     func removeMember(
-        _ id: Name, of group: ClassicGroup, _ name: Name, _ effects: inout Effects<GroupMachine>
+        _ id: Name, of group: ClassicGroup, groupID name: Name, effects: inout Effects<GroupMachine>
     ) {
         effects.cancel(.classicMember(name, member: id))
         guard let member = group.remove(id) else { return }
         if let joining = member.joining {
-            effects.reply(joining.token, .joinGroup(.refusal(.unknownMemberId, joining.version)))
+            effects.reply(joining.token, .joinGroup(.refusal(.unknownMemberId, version: joining.version)))
         }
         if let syncing = member.syncing { effects.reply(syncing.token, .syncGroup(.refusal(.unknownMemberId))) }
     }
 
-    func memberExpired(_ name: Name, _ id: Name, _ effects: inout Effects<GroupMachine>) {
+    func memberExpired(groupID name: Name, memberID id: Name, effects: inout Effects<GroupMachine>) {
         // The group may have become a consumer group since the deadline was set.
         guard case .classic(let group) = store.groups[name] else { return }
         if group.pendingMembers.remove(id) != nil {
-            return rebalancer.completeJoinIfAllJoined(name, group, &effects)
+            return rebalancer.completeJoinIfAllJoined(groupID: name, group: group, effects: &effects)
         }
         guard let member = group[id], member.hasSession else { return }
         let reason =
             member.isNew ? "its join got no response" : "no heartbeat for \(member.sessionTimeout) ms"
-        history.note(.evicted, member.noted, reason, of: name, group, effects.now)
-        removeMember(id, of: group, name, &effects)
-        rebalancer.rebalance(name, group, because: "member \(id) was evicted: \(reason)", by: member.noted, &effects)
-        rebalancer.completeJoinIfAllJoined(name, group, &effects)
+        history.note(.evicted, member: member.noted, reason: reason, of: name, group: group, effects.now)
+        removeMember(id, of: group, groupID: name, effects: &effects)
+        rebalancer.rebalance(
+            groupID: name, group: group, because: "member \(id) was evicted: \(reason)", by: member.noted,
+            effects: &effects)
+        rebalancer.completeJoinIfAllJoined(groupID: name, group: group, effects: &effects)
     }
 
     // MARK: Deadlines
 
-    func loaded(_ name: Name, _ group: ClassicGroup, _ effects: inout Effects<GroupMachine>) {
-        startDeadlines(of: name, group, &effects)
+    func loaded(groupID name: Name, group: ClassicGroup, effects: inout Effects<GroupMachine>) {
+        startDeadlines(of: name, group: group, effects: &effects)
         if group.members.count > store.rules.maximumSize {
             rebalancer.rebalance(
-                name, group, because: "the group has more members than group.max.size allows", by: nil, &effects)
+                groupID: name, group: group, because: "the group has more members than group.max.size allows", by: nil,
+                effects: &effects)
         }
     }
 
     /// Sets the deadlines that are missing.
-    func startDeadlines(of name: Name, _ group: ClassicGroup, _ effects: inout Effects<GroupMachine>) {
+    func startDeadlines(of name: Name, group: ClassicGroup, effects: inout Effects<GroupMachine>) {
         for member in group.members.values where member.hasSession {
             let timer = GroupTimer.classicMember(name, member: member.id)
             if effects.deadline(of: timer) == nil { effects.schedule(timer, after: member.sessionTimeout) }
@@ -117,16 +122,16 @@ struct ClassicMembership {
 
 extension ClassicGroup {
     /// Restarts the session of a member that has shown that it is alive.
-    func renewSession(of id: Name, in name: Name, _ effects: inout Effects<GroupMachine>) {
+    func renewSession(of id: Name, in name: Name, effects: inout Effects<GroupMachine>) {
         guard let member = self[id] else { return }
         effects.schedule(.classicMember(name, member: id), after: member.sessionTimeout)
     }
 
     /// Responds to all waiting JoinGroup and SyncGroup requests with an error.
-    func release(_ error: ErrorCode, _ effects: inout Effects<GroupMachine>) {
+    func release(_ error: ErrorCode, effects: inout Effects<GroupMachine>) {
         for var member in orderedMembers where member.isWaiting {
             if let joining = member.joining {
-                effects.reply(joining.token, .joinGroup(.refusal(error, member: member.id, joining.version)))
+                effects.reply(joining.token, .joinGroup(.refusal(error, member: member.id, version: joining.version)))
             }
             if let syncing = member.syncing { effects.reply(syncing.token, .syncGroup(.refusal(error))) }
             (member.joining, member.syncing) = (nil, nil)

@@ -12,11 +12,13 @@ struct ClassicRebalancer {
     ///
     /// - Parameter member: the member that caused the rebalance; nil if no single member did.
     func rebalance(
-        _ name: Name, _ group: ClassicGroup, because reason: String, by member: NotedMember?,
-        _ effects: inout Effects<GroupMachine>
+        groupID name: Name, group: ClassicGroup, because reason: String, by member: NotedMember?,
+        effects: inout Effects<GroupMachine>
     ) {
         guard group.state != .preparing else { return }
-        if group.state == .completing { endSync(group, name, .rebalanceInProgress, &effects) }
+        if group.state == .completing {
+            endSync(group: group, groupID: name, error: .rebalanceInProgress, effects: &effects)
+        }
         effects.cancel(.classicSync(name))
         if group.state == .empty {
             let delay = store.rules.initialRebalanceDelay(of: name)
@@ -26,35 +28,37 @@ struct ClassicRebalancer {
             effects.schedule(.classicJoin(name), after: group.rebalanceTimeout)
         }
         group.enter(.preparing, at: effects.now.wall)
-        history.note(.rebalanceStarted, member, reason, of: name, group, effects.now)
+        history.note(.rebalanceStarted, member: member, reason: reason, of: name, group: group, effects.now)
     }
 
     func completeJoinIfAllJoined(
-        _ name: Name, _ group: ClassicGroup, _ effects: inout Effects<GroupMachine>
+        groupID name: Name, group: ClassicGroup, effects: inout Effects<GroupMachine>
     ) {
         guard group.state == .preparing, group.initialJoin == nil, group.isAwaitingNobody else { return }
-        completeJoin(name, group, &effects)
+        completeJoin(groupID: name, group: group, effects: &effects)
     }
 
     /// Ends the time for joining, or prolongs it if new members have joined an empty group meanwhile.
-    func joinPhaseEnded(_ name: Name, _ effects: inout Effects<GroupMachine>) {
+    func joinPhaseEnded(groupID name: Name, effects: inout Effects<GroupMachine>) {
         guard case .classic(let group) = store.groups[name], group.state == .preparing else { return }
         if let initial = group.initialJoin, initial.hasNewMember, initial.remaining > 0 {
             let delay = min(store.rules.initialRebalanceDelay, initial.remaining)
             group.initialJoin = .init(remaining: max(initial.remaining - store.rules.initialRebalanceDelay, 0))
             return effects.schedule(.classicJoin(name), after: delay)
         }
-        completeJoin(name, group, &effects)
+        completeJoin(groupID: name, group: group, effects: &effects)
     }
 
     private func completeJoin(
-        _ name: Name, _ group: ClassicGroup, _ effects: inout Effects<GroupMachine>
+        groupID name: Name, group: ClassicGroup, effects: inout Effects<GroupMachine>
     ) {
         group.initialJoin = nil
         for member in group.orderedMembers where !member.isJoining && member.instanceID == nil {
             effects.cancel(.classicMember(name, member: member.id))
             group.remove(member.id)
-            history.note(.evicted, member.noted, "did not join the rebalance in time", of: name, group, effects.now)
+            history.note(
+                .evicted, member: member.noted, reason: "did not join the rebalance in time", of: name, group: group,
+                effects.now)
         }
         // No member has joined, and only static members are left. The group waits for them until their sessions end.
         guard group.members.isEmpty || group.electJoinedLeader() else {
@@ -64,9 +68,9 @@ struct ClassicRebalancer {
         effects.cancel(.classicJoin(name))
         group.beginGeneration(at: effects.now.wall)
         history.note(
-            .rebalanceEnded, nil,
-            "\(counted(group.members.count, "member")), protocol \(group.protocolName ?? "none")", of: name, group,
-            effects.now)
+            .rebalanceEnded, member: nil,
+            reason: "\(counted(group.members.count, "member")), protocol \(group.protocolName ?? "none")", of: name,
+            group: group, effects.now)
         guard !group.members.isEmpty else {
             return effects.write(.classicGroup(name, group.record(at: effects.now.wall)))
         }
@@ -78,7 +82,7 @@ struct ClassicRebalancer {
             member.joining = nil
             member.isNew = false
             group[member.id] = member
-            group.renewSession(of: member.id, in: name, &effects)
+            group.renewSession(of: member.id, in: name, effects: &effects)
         }
         effects.schedule(.classicSync(name), after: group.rebalanceTimeout)
     }
@@ -86,16 +90,16 @@ struct ClassicRebalancer {
     // MARK: Assignments
 
     func sync(
-        _ group: ClassicGroup, _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken,
-        _ effects: inout Effects<GroupMachine>
+        group: ClassicGroup, request: SyncGroupRequest, client: GroupClient, token: ReplyToken,
+        effects: inout Effects<GroupMachine>
     ) {
-        let error = check(request, group)
+        let error = check(request, group: group)
         guard error == .none else { return effects.reply(token, .syncGroup(.refusal(error))) }
         guard var member = group[request.member] else { return }
         group.pendingSync.remove(member.id)
         if group.pendingSync.isEmpty { effects.cancel(.classicSync(request.group)) }
         if group.state == .stable {
-            group.renewSession(of: member.id, in: request.group, &effects)
+            group.renewSession(of: member.id, in: request.group, effects: &effects)
             return effects.reply(token, .syncGroup(group.synced(member)))
         }
         if let earlier = member.syncing {
@@ -111,8 +115,8 @@ struct ClassicRebalancer {
         effects.note(.classicGroup(request.group, .assignments(given, generation: group.generation)))
     }
 
-    private func check(_ request: SyncGroupRequest, _ group: ClassicGroup) -> ErrorCode {
-        let error = group.check(request.member, request.instance)
+    private func check(_ request: SyncGroupRequest, group: ClassicGroup) -> ErrorCode {
+        let error = group.check(memberID: request.member, instanceID: request.instance)
         if error != .none { return error }
         if request.generationId != group.generation { return .illegalGeneration }
         if let type = request.protocolType, Name(type) != group.protocolType { return .inconsistentGroupProtocol }
@@ -128,26 +132,27 @@ struct ClassicRebalancer {
     }
 
     func writeEnded(
-        _ name: Name, _ write: ClassicWrite, _ failure: CoordinatorFailure?, _ effects: inout Effects<GroupMachine>
+        groupID name: Name, write: ClassicWrite, failure: CoordinatorFailure?, effects: inout Effects<GroupMachine>
     ) {
         guard case .classic(let group) = store.groups[name], case .assignments(let assignments, let generation) = write,
             group.state == .completing, group.generation == generation
         else { return }
         if let failure {
-            endSync(group, name, failure.errorCode, &effects)
-            return rebalance(name, group, because: "the assignment could not be stored", by: nil, &effects)
+            endSync(group: group, groupID: name, error: failure.errorCode, effects: &effects)
+            return rebalance(
+                groupID: name, group: group, because: "the assignment could not be stored", by: nil, effects: &effects)
         }
         group.enter(.stable, at: effects.now.wall)
         history.note(
-            .assigned, group.leader.flatMap { group[$0] }?.noted, "the leader's assignment is stored", of: name, group,
-            effects.now)
+            .assigned, member: group.leader.flatMap { group[$0] }?.noted, reason: "the leader's assignment is stored",
+            of: name, group: group, effects.now)
         for var member in group.orderedMembers {
             member.assignment = assignments[member.id] ?? []
             if let syncing = member.syncing {
                 effects.reply(syncing.token, .syncGroup(group.synced(member)))
                 member.syncing = nil
                 group[member.id] = member
-                group.renewSession(of: member.id, in: name, &effects)
+                group.renewSession(of: member.id, in: name, effects: &effects)
             } else {
                 group[member.id] = member
             }
@@ -156,7 +161,7 @@ struct ClassicRebalancer {
 
     /// Drops all assignments, and responds to the waiting SyncGroup requests with an error.
     private func endSync(
-        _ group: ClassicGroup, _ name: Name, _ error: ErrorCode, _ effects: inout Effects<GroupMachine>
+        group: ClassicGroup, groupID name: Name, error: ErrorCode, effects: inout Effects<GroupMachine>
     ) {
         for var member in group.orderedMembers {
             member.assignment = []
@@ -170,17 +175,20 @@ struct ClassicRebalancer {
     }
 
     /// Ends the time for SyncGroup requests: removes the members that have not sent one, and begins a rebalance.
-    func syncPhaseEnded(_ name: Name, _ effects: inout Effects<GroupMachine>) {
+    func syncPhaseEnded(groupID name: Name, effects: inout Effects<GroupMachine>) {
         guard case .classic(let group) = store.groups[name], group.isAwaitingSync else { return }
         let late = group.pendingSync.sorted()
         for id in late {
             effects.cancel(.classicMember(name, member: id))
             let member = group.remove(id)?.noted
-            history.note(.evicted, member, "did not ask for its assignment in time", of: name, group, effects.now)
+            history.note(
+                .evicted, member: member, reason: "did not ask for its assignment in time", of: name, group: group,
+                effects.now)
         }
         rebalance(
-            name, group, because: "\(counted(late.count, "member")) did not ask for the assignment", by: nil, &effects)
-        completeJoinIfAllJoined(name, group, &effects)
+            groupID: name, group: group, because: "\(counted(late.count, "member")) did not ask for the assignment",
+            by: nil, effects: &effects)
+        completeJoinIfAllJoined(groupID: name, group: group, effects: &effects)
     }
 }
 

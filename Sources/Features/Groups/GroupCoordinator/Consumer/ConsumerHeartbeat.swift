@@ -12,7 +12,7 @@ extension ConsumerGroupHeartbeatRequest: ModernHeartbeat {
         metadata.assignor = serverAssignor.map { Name($0) } ?? metadata.assignor
     }
 
-    func reply(_ outcome: HeartbeatOutcome, _ store: GroupStore) -> Response {
+    func reply(_ outcome: HeartbeatOutcome, store: GroupStore) -> Response {
         var response = Response()
         (response.memberId, response.memberEpoch, response.heartbeatIntervalMs) = outcome.fields
         if let assigned = outcome.assigned, outcome.isNewAssignment || isFull {
@@ -27,12 +27,12 @@ extension ConsumerGroupHeartbeatRequest: ModernHeartbeat {
         return response
     }
 
-    func check(_ version: Int16, _ rules: GroupRules) throws(MemberRefusal) {
+    func check(version: Int16, rules: GroupRules) throws(MemberRefusal) {
         // In version 0 a member that joins has no id yet: the broker makes one.
-        if version >= 1 || memberEpoch > 0 || memberEpoch == -1 { try checkText(memberId, "MemberId") }
-        try checkText(groupId, "GroupId")
-        try checkText(instanceId, "InstanceId")
-        try checkText(rackId, "RackId")
+        if version >= 1 || memberEpoch > 0 || memberEpoch == -1 { try checkText(memberId, field: "MemberId") }
+        try checkText(groupId, field: "GroupId")
+        try checkText(instanceId, field: "InstanceId")
+        try checkText(rackId, field: "RackId")
         switch memberEpoch {
         case 0: try checkJoin()
         case CurrentAssignment.awayEpoch where instanceId == nil: throw invalid("InstanceId can't be null.")
@@ -41,8 +41,8 @@ extension ConsumerGroupHeartbeatRequest: ModernHeartbeat {
         }
         if let serverAssignor, !rules.assignors.contains(Name(serverAssignor)) {
             throw MemberRefusal(
-                .unsupportedAssignor,
-                "ServerAssignor \(serverAssignor) is not supported. Supported assignors: "
+                code: .unsupportedAssignor,
+                message: "ServerAssignor \(serverAssignor) is not supported. Supported assignors: "
                     + "\(rules.assignors.map(\.text).joined(separator: ", ")).")
         }
     }

@@ -25,39 +25,39 @@ struct PatternResolver {
             _ = try compiler.compile(pattern.text)
         } catch {
             throw MemberRefusal(
-                .invalidRegularExpression,
-                "SubscribedTopicRegex `\(pattern)` is not a valid regular expression: \(error.reason).")
+                code: .invalidRegularExpression,
+                message: "SubscribedTopicRegex `\(pattern)` is not a valid regular expression: \(error.reason).")
         }
     }
 
     /// Handles a change of a member's pattern: drops unused patterns, and evaluates a new one.
     func patternChanged(
-        _ change: MemberChange, _ name: Name, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+        _ change: MemberChange, groupID name: Name, client: GroupClient, effects: inout Effects<GroupMachine>
     ) {
-        dropUnused(name, &effects)
+        dropUnused(groupID: name, effects: &effects)
         if let pattern = change.after.metadata.pattern, store.modern(name).patterns[pattern] == nil {
-            resolve(pattern, name, client, &effects)
+            resolve(pattern, groupID: name, client: client, effects: &effects)
         }
     }
 
-    func dropUnused(_ name: Name, _ effects: inout Effects<GroupMachine>) {
+    func dropUnused(groupID name: Name, effects: inout Effects<GroupMachine>) {
         let group = store.modern(name)
         guard !group.patterns.isEmpty else { return }
         for pattern in Set(group.patterns.keys).subtracting(group.usedPatterns).sorted() {
-            store.write(.consumerPattern(name, pattern: pattern, nil), &effects)
+            store.write(.consumerPattern(name, pattern: pattern, nil), effects: &effects)
         }
     }
 
     /// Evaluates the patterns of a group again if topics were created or deleted, and after `patternRefreshInterval` in
     /// any case. Many patterns are spread over the next heartbeats: each pattern has a member that sends them.
-    func refresh(_ name: Name, _ client: GroupClient, _ effects: inout Effects<GroupMachine>) {
+    func refresh(groupID name: Name, client: GroupClient, effects: inout Effects<GroupMachine>) {
         let group = store.modern(name)
         var due = store.duePatterns.removeValue(forKey: name) ?? duePatterns(of: group, effects.now)[...]
         guard !due.isEmpty else { return }
         var left = max(Self.matchesPerHeartbeat / (store.image.topics.count + 100), 1)
         while left > 0, let pattern = due.popFirst() {
             guard group.uses(pattern) else { continue }
-            resolve(pattern, name, client, &effects)
+            resolve(pattern, groupID: name, client: client, effects: &effects)
             left -= 1
         }
         if !due.isEmpty { store.duePatterns[name] = due }
@@ -77,7 +77,7 @@ struct PatternResolver {
     }
 
     private func resolve(
-        _ pattern: Name, _ name: Name, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+        _ pattern: Name, groupID name: Name, client: GroupClient, effects: inout Effects<GroupMachine>
     ) {
         // Stored patterns were valid when a member joined with them. Compiling can only fail here if another
         // implementation accepted the pattern.
@@ -90,7 +90,7 @@ struct PatternResolver {
         if store.modern(name).patterns[pattern]?.topics != Set(value.topics.map { Name($0) }) {
             store.topics.invalidate(name)
         }
-        store.write(.consumerPattern(name, pattern: pattern, value), &effects)
+        store.write(.consumerPattern(name, pattern: pattern, value), effects: &effects)
     }
 }
 

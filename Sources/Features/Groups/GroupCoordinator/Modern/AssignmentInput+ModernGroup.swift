@@ -4,7 +4,7 @@ import MartletMetadata
 
 extension AssignmentInput {
     /// Collects the subscriptions and last targets of the members, and the present topics.
-    init(_ group: ModernGroup, _ image: ClusterImage) {
+    init(group: ModernGroup, image: ClusterImage) {
         var counts: [UUID: Int32] = [:]
         // Most members of a group have the same subscription, whose topics are looked up once.
         var known: [Subscription: Set<UUID>] = [:]
@@ -17,7 +17,7 @@ extension AssignmentInput {
             } else if let found = known[subscription] {
                 topics = found
             } else {
-                topics = AssignmentInput.topics(of: member, group, image, &counts)
+                topics = AssignmentInput.topics(of: member, group: group, image: image, counts: &counts)
                 known[subscription] = topics
             }
             last = (subscription, topics)
@@ -29,7 +29,7 @@ extension AssignmentInput {
     }
 
     private static func topics(
-        of member: ModernMember, _ group: ModernGroup, _ image: ClusterImage, _ counts: inout [UUID: Int32]
+        of member: ModernMember, group: ModernGroup, image: ClusterImage, counts: inout [UUID: Int32]
     ) -> Set<UUID> {
         var topics: Set<UUID> = []
         for name in group.topics(of: member) {

@@ -18,12 +18,12 @@ public final class AssignmentJob: Sendable {
     /// Only a streams group has one.
     private let topology: ConfiguredTopology?
 
-    init(_ name: Name, _ group: ModernGroup, _ image: ClusterImage, assignors: [Name], standbyCount: Int) {
+    init(groupID name: Name, group: ModernGroup, image: ClusterImage, assignors: [Name], standbyCount: Int) {
         self.standbyCount = standbyCount
         self.name = name
         self.group = group
         self.image = image
-        topology = group.topology.map { ConfiguredTopology($0, image.topics) }
+        topology = group.topology.map { ConfiguredTopology(topology: $0, topics: image.topics) }
         assignor = group.preferredAssignor(of: assignors)
     }
 
@@ -49,7 +49,7 @@ public final class AssignmentJob: Sendable {
 
     private func targets() -> [Name: PartitionSet] {
         if let topology { return StickyTaskAssignor.assign(topology, to: group, standbyCount: standbyCount) }
-        let input = AssignmentInput(group, image)
+        let input = AssignmentInput(group: group, image: image)
         if group.kind == .share { return ShareAssignor.assign(input) }
         return assignor == RangeAssignor.name ? RangeAssignor.assign(input) : UniformAssignor.assign(input)
     }
@@ -63,12 +63,14 @@ public struct AssignmentResult: Sendable {
 
     /// The targets of the members that the group has now. A static member that has come back gets the target of the
     /// member that it replaced, and no member gets a topic from which it has unsubscribed.
-    func targets(for group: ModernGroup, _ image: ClusterImage) -> [Name: PartitionSet] {
+    func targets(for group: ModernGroup, image: ClusterImage) -> [Name: PartitionSet] {
         var present: [Name: PartitionSet] = [:]
         for (id, before) in job.group.members {
             guard var target = targets[id], let member = successor(of: before, in: group) else { continue }
             if member.metadata.topics != before.metadata.topics || member.metadata.pattern != before.metadata.pattern {
-                target = target.filter { image.topics[$0.key].map { group.reads(member, Name($0.name)) } ?? false }
+                target = target.filter {
+                    image.topics[$0.key].map { group.reads(member: member, topic: Name($0.name)) } ?? false
+                }
             }
             present[member.id] = target
         }

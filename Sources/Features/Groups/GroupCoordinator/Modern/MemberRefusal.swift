@@ -7,7 +7,7 @@ public struct MemberRefusal: Error, Equatable {
     public let code: ErrorCode
     public let message: String
 
-    public init(_ code: ErrorCode, _ message: String) {
+    public init(code: ErrorCode, message: String) {
         self.code = code
         self.message = message
     }
@@ -16,12 +16,13 @@ public struct MemberRefusal: Error, Equatable {
     var fields: (ErrorCode, String?) { (code, message.isEmpty ? nil : message) }
 
     static func unknownMember(_ member: Name, of group: Name) -> MemberRefusal {
-        MemberRefusal(.unknownMemberId, "Member \(member) is not a member of group \(group).")
+        MemberRefusal(code: .unknownMemberId, message: "Member \(member) is not a member of group \(group).")
     }
 
     static func fencedInstance(_ instance: Name, of member: Name, by holder: Name) -> MemberRefusal {
         MemberRefusal(
-            .fencedInstanceId, "Static member \(member) with instance id \(instance) was fenced by member \(holder).")
+            code: .fencedInstanceId,
+            message: "Static member \(member) with instance id \(instance) was fenced by member \(holder).")
     }
 }
 
@@ -34,12 +35,13 @@ extension StreamsGroupTopologyDescriptionUpdateResponse {
 
 extension ModernMember {
     /// Checks the member epoch of a request.
-    func checkEpoch(_ received: Int32, owned: PartitionSet?, _ kind: GroupKind) throws(MemberRefusal) {
+    func checkEpoch(_ received: Int32, owned: PartitionSet?, kind: GroupKind) throws(MemberRefusal) {
         if current.accepts(epoch: received, owned: owned) { return }
         let relation = received > current.epoch ? "greater" : "smaller"
         throw MemberRefusal(
-            .fencedMemberEpoch,
-            "The \(kind.rawValue) group member has a \(relation) member epoch (\(received)) than the one known by the group "
+            code: .fencedMemberEpoch,
+            message:
+                "The \(kind.rawValue) group member has a \(relation) member epoch (\(received)) than the one known by the group "
                 + "coordinator (\(current.epoch)). The member must abandon all its partitions and rejoin.")
     }
 
@@ -47,7 +49,9 @@ extension ModernMember {
     func checkState(owned: PartitionSet?) throws(MemberRefusal) {
         guard current.state == .unknown, owned?.isEmpty != true else { return }
         throw MemberRefusal(
-            .fencedMemberEpoch,
-            "The consumer group member is in a unknown state. The member must abandon all its partitions and rejoin.")
+            code: .fencedMemberEpoch,
+            message:
+                "The consumer group member is in a unknown state. The member must abandon all its partitions and rejoin."
+        )
     }
 }

@@ -82,7 +82,7 @@ struct ModernGroup: Sendable, Equatable {
         return member.metadata.topics.union(resolved.topics)
     }
 
-    func reads(_ member: ModernMember, _ topic: Name) -> Bool {
+    func reads(member: ModernMember, topic: Name) -> Bool {
         member.metadata.topics.contains(topic)
             || member.metadata.pattern.flatMap { patterns[$0] }?.topics.contains(topic) ?? false
     }
@@ -139,18 +139,18 @@ struct ModernGroup: Sendable, Equatable {
         members[id] = member
         assignment.memberChanged(id, from: old?.current, to: member?.current)
         if let instance = member?.metadata.instanceID { instances[instance] = id }
-        count(old?.metadata, -1, unless: member?.metadata)
-        count(member?.metadata, 1, unless: old?.metadata)
+        count(old?.metadata, change: -1, unless: member?.metadata)
+        count(member?.metadata, change: 1, unless: old?.metadata)
     }
 
     private mutating func count(
-        _ metadata: ModernMember.Metadata?, _ change: Int, unless other: ModernMember.Metadata?
+        _ metadata: ModernMember.Metadata?, change: Int, unless other: ModernMember.Metadata?
     ) {
         guard let metadata else { return }
         if metadata.topics != other?.topics {
-            for topic in metadata.topics { topicReaders.count(topic, change) }
+            for topic in metadata.topics { topicReaders.count(topic, change: change) }
         }
-        if let pattern = metadata.pattern, pattern != other?.pattern { patternUsers.count(pattern, change) }
+        if let pattern = metadata.pattern, pattern != other?.pattern { patternUsers.count(pattern, change: change) }
     }
 
     /// Applies a record of this group.
@@ -198,7 +198,7 @@ struct ModernGroup: Sendable, Equatable {
 
 extension PersistentMap<Name, Int> {
     /// Removes a count that reaches zero.
-    fileprivate mutating func count(_ key: Name, _ change: Int) {
+    fileprivate mutating func count(_ key: Name, change: Int) {
         let count = (self[key] ?? 0) + change
         self[key] = count == 0 ? nil : count
     }

@@ -19,12 +19,12 @@ protocol ModernHeartbeat {
     var newGroup: ModernGroup { get }
 
     /// Checks the fields of the request, without reading the group.
-    func check(_ version: Int16, _ rules: GroupRules) throws(MemberRefusal)
+    func check(version: Int16, rules: GroupRules) throws(MemberRefusal)
     /// What the member says that it holds; nil if it does not say. Throws if the request does not fit the group.
     func owned(in group: ModernGroup) throws(MemberRefusal) -> PartitionSet?
     /// Applies the fields that only this kind has.
     func update(_ metadata: inout ModernMember.Metadata)
-    func reply(_ outcome: HeartbeatOutcome, _ store: GroupStore) -> Reply
+    func reply(_ outcome: HeartbeatOutcome, store: GroupStore) -> Reply
     static func reply(refusing refusal: MemberRefusal) -> Reply
 }
 
@@ -43,9 +43,9 @@ extension ModernHeartbeat {
     var instance: Name? { instanceId.map { Name($0) } }
     var newGroup: ModernGroup { ModernGroup(Self.kind) }
 
-    func checkText(_ text: String?, _ field: String) throws(MemberRefusal) {
+    func checkText(_ text: String?, field: String) throws(MemberRefusal) {
         if let text, text.utf8.allSatisfy({ $0 <= UInt8(ascii: " ") }) { throw invalid("\(field) can't be empty.") }
     }
 
-    func invalid(_ message: String) -> MemberRefusal { MemberRefusal(.invalidRequest, message) }
+    func invalid(_ message: String) -> MemberRefusal { MemberRefusal(code: .invalidRequest, message: message) }
 }

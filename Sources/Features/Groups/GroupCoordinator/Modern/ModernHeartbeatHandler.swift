@@ -14,23 +14,26 @@ struct ModernHeartbeatHandler {
     let membership: ModernMembership
 
     func respond<Request: ModernHeartbeat>(
-        to request: Request, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+        to request: Request, client: GroupClient, effects: inout Effects<GroupMachine>
     ) -> Request.Reply {
         do throws(MemberRefusal) {
-            let outcome = try request.memberEpoch < 0 ? leave(request, &effects) : joinOrStay(request, client, &effects)
-            return request.reply(outcome, store)
+            let outcome =
+                try request.memberEpoch < 0
+                ? leave(request, effects: &effects) : joinOrStay(request, client: client, effects: &effects)
+            return request.reply(outcome, store: store)
         } catch {
             // The history explains why members cannot join. A refused request to leave does not belong there.
             if request.memberEpoch >= 0 {
                 history.noteRefusal(
-                    error.code, error.message, NotedMember(request, client), of: request.group, effects.now)
+                    error.code, reason: error.message, member: NotedMember(request: request, client: client),
+                    of: request.group, effects.now)
             }
             return Request.reply(refusing: error)
         }
     }
 
     private func joinOrStay(
-        _ request: some ModernHeartbeat, _ client: GroupClient, _ effects: inout Effects<GroupMachine>
+        _ request: some ModernHeartbeat, client: GroupClient, effects: inout Effects<GroupMachine>
     ) throws(MemberRefusal) -> HeartbeatOutcome {
         let name = request.group
         let isJoining = request.memberEpoch == 0
@@ -38,20 +41,21 @@ struct ModernHeartbeatHandler {
         let owned = try request.owned(in: opened.group)
         let id = request.member.isEmpty ? Name(effects.makeID().description) : request.member
         if isJoining { try membership.checkCapacity(opened.group, for: id) }
-        var change = try find(id, request, in: opened.group, owned)
+        var change = try find(memberID: id, request: request, in: opened.group, owned: owned)
         try change.before.checkState(owned: owned)
-        change.after.metadata.update(request, client)
+        change.after.metadata.update(request, client: client)
         try patterns.check(of: change, in: opened.group)
 
-        if opened.isNew { create(name, opened.group, &effects) }
+        if opened.isNew { create(groupID: name, group: opened.group, effects: &effects) }
         if opened.group.kind == .streams, opened.group.members.isEmpty {
             (store.initialDelays[name], store.shutdowns[name]) = (
                 effects.now.clock + store.settings(of: name).initialDelay, nil
             )
         }
-        let subscriptionChanged = membership.admit(change, to: name, client, &effects)
-        reconciler.retargetIfDue(name, &effects)
-        reconciler.reconcile(name, id, owned, subscriptionChanged, &effects)
+        let subscriptionChanged = membership.admit(change, to: name, client: client, effects: &effects)
+        reconciler.retargetIfDue(groupID: name, effects: &effects)
+        reconciler.reconcile(
+            groupID: name, memberID: id, owned: owned, subscriptionChanged: subscriptionChanged, effects: &effects)
         effects.schedule(.consumerSession(name, member: id), after: store.settings(of: name).sessionTimeout)
 
         let member = store.modern(name).members[id] ?? change.after
@@ -65,16 +69,16 @@ struct ModernHeartbeatHandler {
     }
 
     /// Replaces what has the name now.
-    private func create(_ name: Name, _ group: ModernGroup, _ effects: inout Effects<GroupMachine>) {
+    private func create(groupID name: Name, group: ModernGroup, effects: inout Effects<GroupMachine>) {
         switch store.groups[name] {
-        case .classic(let classic): migration.convert(name, classic, to: group, &effects)
-        case .modern(let empty): store.removeModern(name, empty, &effects)
+        case .classic(let classic): migration.convert(groupID: name, classic: classic, to: group, effects: &effects)
+        case .modern(let empty): store.removeModern(groupID: name, group: empty, effects: &effects)
         case nil: break
         }
-        if group.kind != .consumer { store.write(.kind(name, group.kindValue), &effects) }
+        if group.kind != .consumer { store.write(.kind(name, group.kindValue), effects: &effects) }
     }
 
-    private func leave<Request: ModernHeartbeat>(_ request: Request, _ effects: inout Effects<GroupMachine>)
+    private func leave<Request: ModernHeartbeat>(_ request: Request, effects: inout Effects<GroupMachine>)
         throws(MemberRefusal) -> HeartbeatOutcome
     {
         let name = request.group
@@ -91,10 +95,11 @@ struct ModernHeartbeatHandler {
             member = found
         }
         if request.memberEpoch == CurrentAssignment.awayEpoch {
-            store.write(.consumerCurrent(name, member: member.id, member.current.away.value), &effects)
-            history.note(.left, member.noted, "for a while: it keeps its partitions", of: name, effects.now)
+            store.write(.consumerCurrent(name, member: member.id, member.current.away.value), effects: &effects)
+            history.note(
+                .left, member: member.noted, reason: "for a while: it keeps its partitions", of: name, effects.now)
         } else {
-            membership.removeMembers([member.id], of: name, .left, because: "asked to leave", &effects)
+            membership.removeMembers([member.id], of: name, kind: .left, because: "asked to leave", effects: &effects)
         }
         return HeartbeatOutcome(fields: (request.memberId, request.memberEpoch, 0))
     }
@@ -109,30 +114,31 @@ struct ModernHeartbeatHandler {
         switch store.groups[name] {
         case .modern(let group) where group.kind == kind: return (group, false)
         case nil where isJoining: return (request.newGroup, true)
-        case nil where kind == .consumer: throw MemberRefusal(.groupIdNotFound, "Consumer group \(name) not found.")
+        case nil where kind == .consumer:
+            throw MemberRefusal(code: .groupIdNotFound, message: "Consumer group \(name) not found.")
         // Committed offsets mean the same to all kinds but share groups.
         case let group? where isJoining && group.isEmpty && kind != .share && group.kind != .share:
             return (request.newGroup, true)
         case .classic(let classic) where isJoining && kind == .consumer:
-            return (try migration.upgraded(classic, name), true)
+            return (try migration.upgraded(classic, groupID: name), true)
         default: throw store.absence(of: name, as: kind)
         }
     }
 
     private func find(
-        _ id: Name, _ request: some ModernHeartbeat, in group: ModernGroup, _ owned: PartitionSet?
+        memberID id: Name, request: some ModernHeartbeat, in group: ModernGroup, owned: PartitionSet?
     ) throws(MemberRefusal) -> MemberChange {
         let isJoining = request.memberEpoch == 0
         guard let instance = request.instance else {
             guard let member = group.members[id] ?? (isJoining ? ModernMember(id: id) : nil) else {
                 throw .unknownMember(id, of: request.group)
             }
-            try member.checkEpoch(request.memberEpoch, owned: owned, group.kind)
+            try member.checkEpoch(request.memberEpoch, owned: owned, kind: group.kind)
             return MemberChange(before: member, after: member)
         }
         guard isJoining else {
             let member = try group.member(id, as: instance)
-            try member.checkEpoch(request.memberEpoch, owned: owned, group.kind)
+            try member.checkEpoch(request.memberEpoch, owned: owned, kind: group.kind)
             return MemberChange(before: member, after: member)
         }
         return try group.claim(instance, for: id, classic: false)

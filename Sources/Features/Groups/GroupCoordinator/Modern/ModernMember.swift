@@ -46,7 +46,7 @@ struct ModernMember: Sendable, Equatable {
 
 extension ModernMember.Metadata {
     /// Applies a heartbeat. Fields that the request leaves out stay as they are.
-    mutating func update(_ request: some ModernHeartbeat, _ client: GroupClient) {
+    mutating func update(_ request: some ModernHeartbeat, client: GroupClient) {
         instanceID = request.instance ?? instanceID
         rackID = request.rackId.map { Name($0) } ?? rackID
         clientID = Name(client.clientID)
@@ -58,7 +58,7 @@ extension ModernMember.Metadata {
     }
 
     /// Applies the JoinGroup request of a member that uses the classic protocol.
-    mutating func update(_ request: JoinGroupRequest, _ subscription: ClassicSubscription, _ client: GroupClient) {
+    mutating func update(_ request: JoinGroupRequest, subscription: ClassicSubscription, client: GroupClient) {
         instanceID = request.instance ?? instanceID
         rackID = subscription.rackID.map { Name($0) } ?? rackID
         clientID = Name(client.clientID)

@@ -11,10 +11,10 @@ struct OffsetManager {
     // MARK: Commit
 
     func commit(
-        _ request: OffsetCommitRequest, by committer: Committer, _ token: ReplyToken,
-        _ effects: inout Effects<GroupMachine>
+        _ request: OffsetCommitRequest, by committer: Committer, token: ReplyToken,
+        effects: inout Effects<GroupMachine>
     ) {
-        let error = checkCommit(request, by: committer, &effects)
+        let error = checkCommit(request, by: committer, effects: &effects)
         let late = store.groups[request.group]?.lateMember(of: request)
         var response = OffsetCommitResponse()
         response.topics = request.topics.map { topic in
@@ -28,7 +28,7 @@ struct OffsetManager {
                 if error == .none, let late, !mayCommit(partition, of: topic, in: request, by: late) {
                     error = late.isClassic || !committer.knowsMemberEpochs ? .illegalGeneration : .staleMemberEpoch
                 }
-                if error == .none { error = commit(partition, of: topic, in: request, &effects) }
+                if error == .none { error = commit(partition, of: topic, in: request, effects: &effects) }
                 result.errorCode = error
                 return result
             }
@@ -40,7 +40,7 @@ struct OffsetManager {
     /// Checks whether the sender may commit. A sender without a generation may commit to a group that does not exist:
     /// its offsets create the group.
     private func checkCommit(
-        _ request: OffsetCommitRequest, by committer: Committer, _ effects: inout Effects<GroupMachine>
+        _ request: OffsetCommitRequest, by committer: Committer, effects: inout Effects<GroupMachine>
     ) -> ErrorCode {
         guard let group = store.groups[request.group] else {
             guard request.generationIdOrMemberEpoch < 0 else {
@@ -50,7 +50,7 @@ struct OffsetManager {
         }
         let error = group.checkCommit(request, by: committer)
         if error == .none, !committer.isProducer, case .classic(let group) = group, !request.memberId.isEmpty {
-            group.renewSession(of: request.member, in: request.group, &effects)
+            group.renewSession(of: request.member, in: request.group, effects: &effects)
         }
         return error
     }
@@ -71,7 +71,7 @@ struct OffsetManager {
     private func commit(
         _ partition: OffsetCommitRequest.OffsetCommitRequestPartition,
         of topic: OffsetCommitRequest.OffsetCommitRequestTopic, in request: OffsetCommitRequest,
-        _ effects: inout Effects<GroupMachine>
+        effects: inout Effects<GroupMachine>
     ) -> ErrorCode {
         let metadata = partition.committedMetadata ?? ""
         // Kafka counts UTF-16 units, although the name of the setting says bytes.
@@ -91,7 +91,7 @@ struct OffsetManager {
         }
         // The name may belong to a new topic by now, for which an offset of the requested one means nothing.
         value.topicId = topic.topicId.isZero ? store.image.topics.id(of: topic.name) ?? .zero : topic.topicId
-        store.write(.offset(key, value), &effects)
+        store.write(.offset(key, value), effects: &effects)
         return .none
     }
 
@@ -113,21 +113,24 @@ struct OffsetManager {
             response.topics = topics.map { topic in
                 let name = Name(topic.name)
                 let partitions = topic.partitionIndexes.filter { seen.insert(.init(topic: name, index: $0)).inserted }
-                return row(topic.name, topic.topicId, partitions, of: group, requiresStable)
+                return row(
+                    topic: topic.name, topicID: topic.topicId, partitions: partitions, of: group,
+                    requiresStable: requiresStable)
             }
         } else {
             let all = store.offsets.groups[group] ?? [:]
             response.topics = all.sorted { $0.key < $1.key }.map { topic, partitions in
                 row(
-                    topic.text, store.image.topics.id(of: topic.text) ?? .zero, partitions.keys.sorted(), of: group,
-                    requiresStable)
+                    topic: topic.text, topicID: store.image.topics.id(of: topic.text) ?? .zero,
+                    partitions: partitions.keys.sorted(), of: group,
+                    requiresStable: requiresStable)
             }
         }
         return response
     }
 
     private func row(
-        _ topic: String, _ id: UUID, _ partitions: [Int32], of group: Name, _ requiresStable: Bool
+        topic: String, topicID id: UUID, partitions: [Int32], of group: Name, requiresStable: Bool
     ) -> OffsetFetchResponse.OffsetFetchResponseTopics {
         let current = id.isZero ? store.image.topics.id(of: topic) ?? .zero : id
         var row = OffsetFetchResponse.OffsetFetchResponseTopics()
@@ -159,7 +162,7 @@ struct OffsetManager {
     // MARK: Delete
 
     func deleteOffsets(
-        _ request: OffsetDeleteRequest, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+        _ request: OffsetDeleteRequest, token: ReplyToken, effects: inout Effects<GroupMachine>
     ) {
         var response = OffsetDeleteResponse()
         let name = Name(request.groupId)
@@ -181,7 +184,8 @@ struct OffsetManager {
                 if isSubscribed {
                     result.errorCode = .groupSubscribedToTopic
                 } else {
-                    deleteOffset(name, Name(topic.name), partition.partitionIndex, &effects)
+                    deleteOffset(
+                        groupID: name, topic: Name(topic.name), partition: partition.partitionIndex, effects: &effects)
                 }
                 row.partitions.append(result)
             }
@@ -191,27 +195,27 @@ struct OffsetManager {
     }
 
     func deleteOffset(
-        _ group: Name, _ topic: Name, _ partition: Int32, _ effects: inout Effects<GroupMachine>
+        groupID group: Name, topic: Name, partition: Int32, effects: inout Effects<GroupMachine>
     ) {
         let key = PendingOffsets.Key(group: group, topic: topic, partition: partition)
         guard store.offsets[group, topic, partition] != nil || store.offsets.pending.contains(key) else { return }
-        store.write(.offset(key.stored, nil), &effects)
+        store.write(.offset(key.stored, nil), effects: &effects)
     }
 
     /// Deletes the offsets of deleted topics, since they mean nothing for new topics of the same names. Each deletion
     /// is a decision of its own, as when offsets expire.
-    func deleteOffsets(of topics: Set<Name>, _ effects: inout Effects<GroupMachine>) {
+    func deleteOffsets(of topics: Set<Name>, effects: inout Effects<GroupMachine>) {
         guard !topics.isEmpty else { return }
         for key in store.offsets.pending.keys where topics.contains(key.topic) {
             effects.separate()
-            store.write(.offset(key.stored, nil), &effects)
+            store.write(.offset(key.stored, nil), effects: &effects)
         }
         for (group, byTopic) in store.offsets.groups {
             for topic in topics {
                 guard let partitions = byTopic[topic] else { continue }
                 for partition in partitions.keys {
                     effects.separate()
-                    deleteOffset(group, topic, partition, &effects)
+                    deleteOffset(groupID: group, topic: topic, partition: partition, effects: &effects)
                 }
             }
         }
@@ -232,14 +236,14 @@ struct OffsetManager {
                         continue
                     }
                     effects.separate()
-                    deleteOffset(name, topic, partition, &effects)
+                    deleteOffset(groupID: name, topic: topic, partition: partition, effects: &effects)
                 }
             }
             effects.separate()
             if group.isEmpty, !store.offsets.has(name), store.shares.groups[name] == nil,
                 !inTransactions.contains(name), isDisposable(group)
             {
-                store.remove(name, group, &effects)
+                store.remove(groupID: name, group: group, effects: &effects)
             }
         }
     }

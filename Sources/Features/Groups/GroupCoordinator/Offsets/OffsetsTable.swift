@@ -53,21 +53,21 @@ struct OffsetsTable {
         }
     }
 
-    mutating func apply(_ key: OffsetCommitKey, _ value: OffsetCommitValue?, in version: StateVersion) {
+    mutating func apply(_ key: OffsetCommitKey, value: OffsetCommitValue?, in version: StateVersion) {
         if value == nil { pending.remove(.init(key), in: version) } else { pending.supersede(.init(key), in: version) }
-        store(key, value, in: version)
+        store(key, value: value, in: version)
     }
 
     /// Ends a transaction. Returns the groups that got offsets.
     mutating func apply(_ marker: TransactionMarker, in version: StateVersion) -> [Name] {
         pending.end(by: marker, in: version).map { key, value in
-            store(key.stored, value, in: version)
+            store(key.stored, value: value, in: version)
             return key.group
         }
     }
 
-    private mutating func store(_ key: OffsetCommitKey, _ value: OffsetCommitValue?, in version: StateVersion) {
-        let previous = set(key, value.map(CommittedOffset.init))
+    private mutating func store(_ key: OffsetCommitKey, value: OffsetCommitValue?, in version: StateVersion) {
+        let previous = set(key, to: value.map(CommittedOffset.init))
         journal.append(Change(key: key, previous: previous), in: version)
     }
 
@@ -80,11 +80,11 @@ struct OffsetsTable {
         pending.revert(to: version)
         var undone: [Change] = []
         journal.revert(to: version) { undone.append($0) }
-        for change in undone { set(change.key, change.previous) }
+        for change in undone { set(change.key, to: change.previous) }
     }
 
     @discardableResult
-    private mutating func set(_ key: OffsetCommitKey, _ value: CommittedOffset?) -> CommittedOffset? {
+    private mutating func set(_ key: OffsetCommitKey, to value: CommittedOffset?) -> CommittedOffset? {
         let (group, topic) = (Name(key.group), Name(key.topic))
         let previous: CommittedOffset?
         if let value {

@@ -7,7 +7,7 @@ extension GroupAdministration {
     /// Handles ShareGroupDescribe.
     func describeShare(_ name: Name) -> ShareGroupDescribeResponse.DescribedGroup {
         guard let group = store.modernIfAny(name), group.kind == .share else {
-            return .init(name.text, store.absence(of: name, as: .share))
+            return .init(group: name.text, refusal: store.absence(of: name, as: .share))
         }
         var row = ShareGroupDescribeResponse.DescribedGroup()
         (row.groupId, row.groupState, row.assignorName) = (name.text, group.stateName, ShareAssignor.name.text)
@@ -34,7 +34,7 @@ extension GroupAdministration {
 }
 
 extension ShareGroupDescribeResponse.DescribedGroup {
-    init(_ group: String, _ refusal: MemberRefusal) {
+    init(group: String, refusal: MemberRefusal) {
         self.init()
         (groupId, (errorCode, errorMessage)) = (group, refusal.fields)
     }

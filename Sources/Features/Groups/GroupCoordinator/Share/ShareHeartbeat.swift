@@ -10,10 +10,10 @@ extension ShareGroupHeartbeatRequest: ModernHeartbeat {
     var instanceId: String? { nil }
     var rebalanceTimeoutMs: Int32 { -1 }
 
-    func check(_ version: Int16, _ rules: GroupRules) throws(MemberRefusal) {
+    func check(version: Int16, rules: GroupRules) throws(MemberRefusal) {
         guard (1...Self.longestMemberID).contains(memberId.utf8.count) else { throw invalid("") }
-        try checkText(groupId, "GroupId")
-        try checkText(rackId, "RackId")
+        try checkText(groupId, field: "GroupId")
+        try checkText(rackId, field: "RackId")
         if memberEpoch == 0, subscribedTopicNames?.isEmpty != false {
             throw invalid("SubscribedTopicNames must be set in first request.")
         }
@@ -25,7 +25,7 @@ extension ShareGroupHeartbeatRequest: ModernHeartbeat {
 
     func update(_ metadata: inout ModernMember.Metadata) {}
 
-    func reply(_ outcome: HeartbeatOutcome, _ store: GroupStore) -> Response {
+    func reply(_ outcome: HeartbeatOutcome, store: GroupStore) -> Response {
         var response = Response()
         (response.memberId, response.memberEpoch, response.heartbeatIntervalMs) = outcome.fields
         guard let assigned = outcome.assigned, outcome.isNewAssignment || subscribedTopicNames != nil else {

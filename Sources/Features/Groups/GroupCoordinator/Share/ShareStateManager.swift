@@ -51,7 +51,7 @@ struct ShareStateManager {
         states.merging(statesOfAddedPartitions(in: topics)) { _, added in added }
     }
 
-    func handle(_ command: ShareStateCommand, _ effects: inout Effects<GroupMachine>) -> Result<
+    func handle(_ command: ShareStateCommand, effects: inout Effects<GroupMachine>) -> Result<
         ShareStates, MemberRefusal
     > {
         Result { () throws(MemberRefusal) in
@@ -80,13 +80,13 @@ struct ShareStateManager {
 
     private func createGroupIfMissing(_ effects: inout Effects<GroupMachine>) {
         guard !group.isEmpty, store.groups[group] == nil else { return }
-        store.write(.kind(group, ModernGroup(.share).kindValue), &effects)
+        store.write(.kind(group, ModernGroup(.share).kindValue), effects: &effects)
     }
 
     private func checkGroup(mustBeEmpty: Bool) throws(MemberRefusal) {
-        guard !group.isEmpty else { throw MemberRefusal(.invalidGroupId, "The group id is empty.") }
+        guard !group.isEmpty else { throw MemberRefusal(code: .invalidGroupId, message: "The group id is empty.") }
         guard let found = store.groups[group], found.kind == .share else { throw store.absence(of: group, as: .share) }
-        if mustBeEmpty, !found.isEmpty { throw MemberRefusal(.nonEmptyGroup, "The group is not empty.") }
+        if mustBeEmpty, !found.isEmpty { throw MemberRefusal(code: .nonEmptyGroup, message: "The group is not empty.") }
     }
 
     /// Gives the state a new fencing token, and returns it.
@@ -95,7 +95,9 @@ struct ShareStateManager {
     private func claim(
         _ partition: TopicIDPartition, proposed: SharePartitionValue, effects: inout Effects<GroupMachine>
     ) throws(MemberRefusal) -> SharePartitionValue {
-        guard let leaderEpoch = leaderEpoch(of: partition) else { throw MemberRefusal(.unknownTopicOrPartition, "") }
+        guard let leaderEpoch = leaderEpoch(of: partition) else {
+            throw MemberRefusal(code: .unknownTopicOrPartition, message: "")
+        }
         var value = states[partition] ?? firstState(of: partition, proposed: proposed)
         if PlantedBug.shareStartChosenAgain.isOn, value.unfinishedCount == 0 {
             value = firstState(of: partition, proposed: proposed)
@@ -104,7 +106,7 @@ struct ShareStateManager {
         // This broker's metadata may be as old as that leader's, so the state's epoch counts too.
         let history = value.effectiveLogHistory
         guard proposed.leaderEpoch >= max(leaderEpoch.rawValue, history.leaderEpoch) else {
-            throw MemberRefusal(.fencedLeaderEpoch, "")
+            throw MemberRefusal(code: .fencedLeaderEpoch, message: "")
         }
         value.logHistory = history
         value.claim = effects.makeID()
@@ -119,7 +121,7 @@ struct ShareStateManager {
     private func delete(_ topics: Set<UUID>, effects: inout Effects<GroupMachine>) -> ShareStates {
         for topic in topics { deletePredecessors(of: topic, effects: &effects) }
         let deleted = states.filter { topics.contains($0.key.topic) }
-        store.deleteShares(of: group, &effects, where: topics.contains)
+        store.deleteShares(of: group, effects: &effects, where: topics.contains)
         return deleted
     }
 
@@ -150,7 +152,7 @@ struct ShareStateManager {
         _ value: SharePartitionValue, to partition: TopicIDPartition, effects: inout Effects<GroupMachine>
     ) throws(MemberRefusal) {
         guard let stored = states[partition], stored.claim == value.claim else {
-            throw MemberRefusal(.fencedStateEpoch, "")
+            throw MemberRefusal(code: .fencedStateEpoch, message: "")
         }
         // A write that was overtaken is part of the one that has overtaken it.
         if value.sequence > stored.sequence { set(partition, to: value, effects: &effects) }
@@ -162,7 +164,7 @@ struct ShareStateManager {
     ) {
         var value = value
         if let name = store.image.topics[partition.topic]?.name { value?.topicName = name }
-        store.write(.sharePartition(group, partition, value), &effects)
+        store.write(.sharePartition(group, partition, value), effects: &effects)
     }
 
     // MARK: Start positions

@@ -44,10 +44,10 @@ extension [Name: ShareStates] {
 
 extension GroupStore {
     func deleteShares(
-        of group: Name, _ effects: inout Effects<GroupMachine>, where isDeleted: (_ topic: UUID) -> Bool = { _ in true }
+        of group: Name, effects: inout Effects<GroupMachine>, where isDeleted: (_ topic: UUID) -> Bool = { _ in true }
     ) {
         for partition in (shares.groups[group] ?? [:]).keys where isDeleted(partition.topic) {
-            write(.sharePartition(group, partition, nil), &effects)
+            write(.sharePartition(group, partition, nil), effects: &effects)
         }
     }
 
@@ -67,12 +67,12 @@ extension GroupStore {
                 let hasSuccessor = image.topics[state.topicName] != nil
                 let isExpired = !hasSuccessor && now - (state.topicDeletionTime ?? now) >= rules.offsetRetention
                 guard isNewName, !isExpired, keptNames.count < ShareTable.maximumDeletedTopics else {
-                    write(.sharePartition(group, partition, nil), &effects)
+                    write(.sharePartition(group, partition, nil), effects: &effects)
                     continue
                 }
                 keptNames.insert(state.topicName)
                 if state.topicDeletionTime == nil {
-                    write(.sharePartition(group, partition, state.afterTopicDeletion(at: now)), &effects)
+                    write(.sharePartition(group, partition, state.afterTopicDeletion(at: now)), effects: &effects)
                 }
             }
         }

@@ -34,7 +34,7 @@ struct ConfiguredTopology {
     /// The internal topics that have to be created.
     private(set) var missing: [CreateTopicsRequest.CreatableTopic] = []
 
-    init(_ topology: StreamsTopology, _ topics: TopicsImage) {
+    init(topology: StreamsTopology, topics: TopicsImage) {
         self.topology = topology
         do throws(StreamsStatus) {
             try countSources(topics)

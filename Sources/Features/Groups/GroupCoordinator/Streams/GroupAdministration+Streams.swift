@@ -10,15 +10,15 @@ extension GroupAdministration {
     /// Handles StreamsGroupDescribe.
     func describeStreams(_ name: Name, withTopologyDescription: Bool) -> StreamsGroupDescribeResponse.DescribedGroup {
         guard let group = store.modernIfAny(name), let topology = group.topology else {
-            return .init(name.text, store.absence(of: name, as: .streams))
+            return .init(group: name.text, refusal: store.absence(of: name, as: .streams))
         }
         var row = Response.DescribedGroup()
         (row.groupId, row.groupState, row.groupEpoch, row.assignmentEpoch) = (
             name.text, group.stateName, group.epoch, group.assignment.targetEpoch
         )
-        row.topology = Response.Topology(ConfiguredTopology(topology, store.image.topics))
+        row.topology = Response.Topology(ConfiguredTopology(topology: topology, topics: store.image.topics))
         row.members = group.orderedMembers.map {
-            Response.Member($0, target: group.assignment.targets[$0.id] ?? [:], topology)
+            Response.Member(member: $0, target: group.assignment.targets[$0.id] ?? [:], topology: topology)
         }
         row.assignorName = store.settings(of: name).taskAssignor
         if withTopologyDescription { row.add(group.topologyDescription) }
@@ -27,7 +27,7 @@ extension GroupAdministration {
 }
 
 extension StreamsGroupDescribeResponse.DescribedGroup {
-    init(_ group: String, _ refusal: MemberRefusal) {
+    init(group: String, refusal: MemberRefusal) {
         self.init()
         (groupId, (errorCode, errorMessage)) = (group, refusal.fields)
     }
@@ -49,7 +49,7 @@ extension Response.Topology {
             var row = Response.TopicInfo()
             (row.name, row.replicationFactor) = (topic.name, topic.replicationFactor)
             row.partitions = configured.partitionCounts[topic.name] ?? topic.partitions
-            row.topicConfigs = topic.topicConfigs.map { .init($0.key, $0.value) }
+            row.topicConfigs = topic.topicConfigs.map { .init(key: $0.key, value: $0.value) }
             return row
         }
         self.init()
@@ -68,7 +68,7 @@ extension Response.Topology {
 }
 
 extension Response.Member {
-    fileprivate init(_ member: ModernMember, target: PartitionSet, _ topology: StreamsTopology) {
+    fileprivate init(member: ModernMember, target: PartitionSet, topology: StreamsTopology) {
         self.init()
         let streams = member.metadata.streams ?? .init()
         (memberId, memberEpoch, topologyEpoch, processId) = (
@@ -83,16 +83,17 @@ extension Response.Member {
             (endpoint.host, endpoint.port) = ($0, streams.port)
             return endpoint
         }
-        clientTags = streams.tags.sorted(by: <).map { .init($0.key, $0.value) }
+        clientTags = streams.tags.sorted(by: <).map { .init(key: $0.key, value: $0.value) }
         (assignment, targetAssignment) = (
-            .init(member.current.assigned.withoutEpochs, topology), .init(target, topology)
+            .init(assigned: member.current.assigned.withoutEpochs, topology: topology),
+            .init(assigned: target, topology: topology)
         )
     }
 }
 
 extension Response.Assignment {
-    fileprivate init(_ assigned: PartitionSet, _ topology: StreamsTopology) {
-        func describe(_ subtopology: StreamsTopology.Subtopology, _ partitions: [Int32]) -> Response.TaskIds {
+    fileprivate init(assigned: PartitionSet, topology: StreamsTopology) {
+        func describe(_ subtopology: StreamsTopology.Subtopology, partitions: [Int32]) -> Response.TaskIds {
             var row = Response.TaskIds()
             (row.subtopologyId, row.partitions) = (subtopology.subtopologyId, partitions)
             return row
@@ -104,7 +105,7 @@ extension Response.Assignment {
 }
 
 extension Response.KeyValue {
-    fileprivate init(_ key: String, _ value: String) {
+    fileprivate init(key: String, value: String) {
         self.init()
         (self.key, self.value) = (key, value)
     }

@@ -20,7 +20,7 @@ struct StickyTaskAssignor {
     {
         let (members, subtopologies) = (group.orderedMembers, configured.topology.subtopologies)
         guard configured.status == nil, !members.isEmpty else { return [:] }
-        var assignor = StickyTaskAssignor(members, group.assignment)
+        var assignor = StickyTaskAssignor(members: members, assignment: group.assignment)
         let tasks = subtopologies.indices.flatMap { index in
             (0..<configured.taskCount(of: subtopologies[index])).map {
                 TopicIDPartition(topic: UUID(subtopology: index), partition: $0)
@@ -31,11 +31,13 @@ struct StickyTaskAssignor {
             \.standbyTask)
         assignor.place(
             Array(repeatElement(standbys, count: min(standbyCount, Set(assignor.processes).count - 1)).joined()))
-        let targets = assignor.given.map { $0.reduce(into: PartitionSet()) { $0.insert($1.topic, $1.partition) } }
+        let targets = assignor.given.map {
+            $0.reduce(into: PartitionSet()) { $0.insert(topic: $1.topic, partition: $1.partition) }
+        }
         return Dictionary(uniqueKeysWithValues: zip(members.map(\.id), targets))
     }
 
-    private init(_ members: [ModernMember], _ assignment: GroupAssignment) {
+    private init(members: [ModernMember], assignment: GroupAssignment) {
         (processes, given) = (members.map(\.processID), members.map { _ in [] })
         for (index, member) in members.enumerated() {
             processLoads[member.processID, default: (0, 0)].members += 1

@@ -16,12 +16,12 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
     public var subscribedTopicNames: [String]? { topology?.subtopologies.flatMap(\.topics) }
     var newGroup: ModernGroup { ModernGroup(.streams, topology: topology.map(StreamsTopology.init)) }
 
-    func check(_ version: Int16, _ rules: GroupRules) throws(MemberRefusal) {
+    func check(version: Int16, rules: GroupRules) throws(MemberRefusal) {
         try checkSupport(version)
-        try checkText(memberId, "MemberId")
-        try checkText(groupId, "GroupId")
-        try checkText(instanceId, "InstanceId")
-        try checkText(rackId, "RackId")
+        try checkText(memberId, field: "MemberId")
+        try checkText(groupId, field: "GroupId")
+        try checkText(instanceId, field: "InstanceId")
+        try checkText(rackId, field: "RackId")
         let lists = [activeTasks, standbyTasks, warmupTasks]
         guard memberEpoch == 0 else {
             if memberEpoch < CurrentAssignment.awayEpoch { throw invalid("MemberEpoch is invalid.") }
@@ -39,7 +39,9 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
             throw invalid("All lists of tasks must be empty when (re-)joining.")
         }
         guard let topology else { throw invalid("Topology must be non-null when (re-)joining.") }
-        if let problem = StreamsTopology(topology).problem { throw MemberRefusal(.streamsInvalidTopology, problem) }
+        if let problem = StreamsTopology(topology).problem {
+            throw MemberRefusal(code: .streamsInvalidTopology, message: problem)
+        }
     }
 
     /// Refuses the parts of KIP-1071 that Kafka does not have either. Static members and the offsets of tasks came
@@ -67,7 +69,7 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
                     throw invalid("A task is not of the group's topology.")
                 }
                 for partition in row.partitions {
-                    owned.insert(UUID(subtopology: index, areStandby: areStandby), partition)
+                    owned.insert(topic: UUID(subtopology: index, areStandby: areStandby), partition: partition)
                 }
             }
         }
@@ -84,19 +86,20 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
         metadata.streams = streams
     }
 
-    func reply(_ outcome: HeartbeatOutcome, _ store: GroupStore) -> StreamsHeartbeatReply {
+    func reply(_ outcome: HeartbeatOutcome, store: GroupStore) -> StreamsHeartbeatReply {
         if shutdownApplication, store.shutdowns[group] == nil { store.shutdowns[group] = member }
         var reply = StreamsHeartbeatReply()
         (reply.response.memberId, reply.response.memberEpoch, reply.response.heartbeatIntervalMs) = outcome.fields
         let state = store.modern(group)
         guard let assigned = outcome.assigned, let topology = state.topology else { return reply }
-        reply.addStatus(of: state, shutdownBy: store.shutdowns[group], store.image.topics)
+        reply.addStatus(of: state, shutdownBy: store.shutdowns[group], topics: store.image.topics)
         // A member reports its tasks after a failed heartbeat, whose response may have had others.
         if outcome.isNewAssignment || activeTasks != nil && (try? owned(in: state)) != assigned {
-            reply.response.assign(assigned, topology)
+            reply.response.assign(assigned, topology: topology)
         }
         reply.response.addEndpoints(
-            of: state, topology, knownEpoch: memberEpoch == 0 ? 0 : endpointInformationEpoch, store.image.topics)
+            of: state, topology: topology, knownEpoch: memberEpoch == 0 ? 0 : endpointInformationEpoch,
+            topics: store.image.topics)
         return reply
     }
 
@@ -121,8 +124,9 @@ extension StreamsHeartbeatReply {
         response.status?.append(status)
     }
 
-    fileprivate mutating func addStatus(of group: ModernGroup, shutdownBy member: Name?, _ topics: TopicsImage) {
-        let configured = group.isNotReady ? group.topology.map { ConfiguredTopology($0, topics) } : nil
+    fileprivate mutating func addStatus(of group: ModernGroup, shutdownBy member: Name?, topics: TopicsImage) {
+        let configured =
+            group.isNotReady ? group.topology.map { ConfiguredTopology(topology: $0, topics: topics) } : nil
         missingTopics = configured?.missing ?? []
         let delay = StreamsStatus(
             code: .assignmentDelayed,
@@ -142,7 +146,7 @@ extension StreamsHeartbeatReply {
 }
 
 extension StreamsGroupHeartbeatResponse {
-    fileprivate mutating func assign(_ assigned: PartitionSet, _ topology: StreamsTopology) {
+    fileprivate mutating func assign(_ assigned: PartitionSet, topology: StreamsTopology) {
         func rows(areStandby: Bool) -> [TaskIds] {
             topology.tasks(in: assigned, areStandby: areStandby).map {
                 var row = TaskIds()
@@ -155,7 +159,7 @@ extension StreamsGroupHeartbeatResponse {
 
     /// For interactive queries. Clients only send the epoch back, so it is a hash, which another coordinator computes alike.
     fileprivate mutating func addEndpoints(
-        of group: ModernGroup, _ topology: StreamsTopology, knownEpoch: Int32, _ topics: TopicsImage
+        of group: ModernGroup, topology: StreamsTopology, knownEpoch: Int32, topics: TopicsImage
     ) {
         var (hash, byEndpoint) = (StableHash(), [String: [ModernMember]]())
         for member in group.members.values.filter({ $0.metadata.streams?.host != nil }).sorted(by: { $0.id < $1.id }) {

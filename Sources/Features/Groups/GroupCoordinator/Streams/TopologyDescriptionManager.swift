@@ -30,7 +30,7 @@ struct TopologyDescriptionManager {
 
     /// Handles StreamsGroupTopologyDescriptionUpdate.
     func update(
-        _ request: StreamsGroupTopologyDescriptionUpdateRequest, _ effects: inout Effects<GroupMachine>
+        _ request: StreamsGroupTopologyDescriptionUpdateRequest, effects: inout Effects<GroupMachine>
     ) -> StreamsGroupTopologyDescriptionUpdateResponse {
         let name = Name(request.groupId)
         let member = Name(request.memberId)
@@ -40,20 +40,20 @@ struct TopologyDescriptionManager {
         guard group.members[member] != nil else { return .init(refusing: .unknownMember(member, of: name)) }
         guard request.topologyEpoch == topology.epoch else {
             let message = "Topology epoch \(request.topologyEpoch) is not the group's topology epoch \(topology.epoch)."
-            return .init(refusing: MemberRefusal(.invalidRequest, message))
+            return .init(refusing: MemberRefusal(code: .invalidRequest, message: message))
         }
         // A description that is too large still replaces the stored one, which is that of another application.
         let description = StoredTopologyDescription(request.topologyDescription)
         if description != group.topologyDescription {
             var value = group.kindValue
             value.topologyDescription = description?.bytes ?? []
-            store.write(.kind(name, value), &effects)
+            store.write(.kind(name, value), effects: &effects)
         }
         guard description != nil else {
             // The other members would send the same.
             store.descriptionBackoffs[name] = .max
             let message = "A topology description has at most \(StoredTopologyDescription.maximumBytes) bytes."
-            return .init(refusing: MemberRefusal(.streamsTopologyDescriptionUpdateFailed, message))
+            return .init(refusing: MemberRefusal(code: .streamsTopologyDescriptionUpdateFailed, message: message))
         }
         return StreamsGroupTopologyDescriptionUpdateResponse()
     }

@@ -17,6 +17,6 @@ enum JoinGroupHandler {
         context.respond(
             via: manager, group: body.groupId, .joinGroup(body, context.client), needs: .read, waitsForMembers: true,
             response: { if case .joinGroup(let response) = $0 { response } else { nil } },
-            failed: { JoinGroupResponse.refusal($0, context.version) })
+            failed: { JoinGroupResponse.refusal($0, version: context.version) })
     }
 }

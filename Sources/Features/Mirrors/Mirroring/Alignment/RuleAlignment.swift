@@ -11,7 +11,7 @@ public struct RuleAlignment {
     private let held: Set<MirroredRule>
 
     /// - Parameter image: has the mirrors of the survey's topics already.
-    public init(of mirror: String, _ settings: MirrorSettings, _ survey: SourceSnapshot, _ image: ClusterImage) {
+    public init(of mirror: String, settings: MirrorSettings, survey: SourceSnapshot, image: ClusterImage) {
         (self.mirror, self.settings, self.survey, self.image) = (mirror, settings, survey, image)
         held = image.mirrors.rules(of: mirror)
     }
@@ -52,7 +52,8 @@ public struct RuleAlignment {
         } else {
             // The source forgets a group when its consumers have moved here with a promoted topic.
             let groups = Set(survey.groups + (promoted.isEmpty ? [] : heldGroups))
-            wanted = covering(source, mirroredTopics.map { ($0.mirrored.sourceName, $0.topic.name) }, groups)
+            wanted = covering(
+                source, topics: mirroredTopics.map { ($0.mirrored.sourceName, $0.topic.name) }, groups: groups)
         }
         var gone: [AclBinding] = []
         for case .acl(let rule) in held where wanted[rule] == nil { gone.append(rule) }
@@ -82,7 +83,7 @@ public struct RuleAlignment {
 
     /// A prefix or a wildcard of the source would also cover this cluster's own topics and groups, so each rule is narrowed.
     private func covering(
-        _ source: [AclBinding], _ topics: [(source: String, mirrored: String)], _ groups: Set<String>
+        _ source: [AclBinding], topics: [(source: String, mirrored: String)], groups: Set<String>
     ) -> [AclBinding: Origins] {
         let (index, byPattern) = (AclsImage(source), Dictionary(grouping: source, by: \.pattern))
         let resources = topics.map { (ResourceType.topic, $0, $1) } + groups.map { (.group, $0, $0) }

@@ -62,20 +62,22 @@ public struct MirrorSettings: Sendable, Equatable {
 
     /// - Throws: `InvalidMirror` if a key or value is invalid, a required setting is missing, or settings conflict.
     public init(_ texts: [String: String]) throws(InvalidMirror) {
-        func choice<Value>(_ key: Key, _ standard: String, _ parse: (String) -> Value?) throws(InvalidMirror) -> Value {
+        func choice<Value>(_ key: Key, default standard: String, parse: (String) -> Value?) throws(InvalidMirror)
+            -> Value
+        {
             let text = texts[key.rawValue] ?? standard
             guard let value = parse(text) else { throw InvalidMirror("\(key.rawValue) cannot be '\(text)'") }
             return value
         }
         for (key, value) in texts.sorted(by: { $0.key < $1.key }) { try MirrorSettings.check(key, value) }
         self.texts = texts
-        source = try choice(.source, "") { $0.isEmpty ? nil : $0 }
+        source = try choice(.source, default: "") { $0.isEmpty ? nil : $0 }
         topics = try TopicSelection(
-            included: choice(.topics, "") { $0 }, excluded: choice(.excludedTopics, "") { $0 },
-            prefix: choice(.prefix, "") { $0 })
-        groups = try NamePatterns(choice(.groups, "*") { $0 })
-        rules = try choice(.rules, Rules.covering.rawValue, Rules.init)
-        schemas = try choice(.schemas, "topic") {
+            included: choice(.topics, default: "") { $0 }, excluded: choice(.excludedTopics, default: "") { $0 },
+            prefix: choice(.prefix, default: "") { $0 })
+        groups = try NamePatterns(choice(.groups, default: "*") { $0 })
+        rules = try choice(.rules, default: Rules.covering.rawValue, parse: Rules.init)
+        schemas = try choice(.schemas, default: "topic") {
             $0.hasPrefix("http://") || $0.hasPrefix("https://")
                 ? .registry(url: $0) : ["none": .none, "topic": .topic][$0]
         }
@@ -88,11 +90,11 @@ public struct MirrorSettings: Sendable, Equatable {
         {
             throw InvalidMirror("'\(name)' cannot be the name of a context")
         }
-        state = try choice(.state, State.running.rawValue, State.init)
-        let limit = try choice(.bytesPerSecond, "0") { Int64($0).flatMap { $0 >= 0 ? $0 : nil } }
+        state = try choice(.state, default: State.running.rawValue, parse: State.init)
+        let limit = try choice(.bytesPerSecond, default: "0") { Int64($0).flatMap { $0 >= 0 ? $0 : nil } }
         bytesPerSecond = limit == 0 ? nil : limit
-        followsDeletions = try choice(.followsDeletions, "false", Bool.init)
-        isAttended = try choice(.isAttended, "false", Bool.init)
+        followsDeletions = try choice(.followsDeletions, default: "false", parse: Bool.init)
+        isAttended = try choice(.isAttended, default: "false", parse: Bool.init)
         if rules == .all, !topics.prefix.isEmpty {
             throw InvalidMirror("ACLs cannot be mirrored as they are if the topics get a prefix")
         }

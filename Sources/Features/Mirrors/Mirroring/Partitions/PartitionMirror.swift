@@ -182,7 +182,7 @@ public struct PartitionMirror {
         do { first = try batches.next() } catch { return .retry("the source sends records that cannot be read") }
         switch phase {
         case .unchecked, .reading: return .proceed
-        case .skipping(let start): return skip(to: start, first?.header, response, log)
+        case .skipping(let start): return skip(to: start, first: first?.header, response: response, log: log)
         case .probing(let offset, let rest):
             guard let first else {
                 return response.highWatermark < log.end ? .retry("the source has become shorter") : .proceed
@@ -190,7 +190,7 @@ public struct PartitionMirror {
             guard first.header.baseOffset <= offset else { return PartitionMirror.lostEnd(ofTransactionAt: offset) }
             probe(rest)
             return .proceed
-        case .following: return follow(first?.header, response, log)
+        case .following: return follow(first: first?.header, response: response, log: log)
         case .comparing(let own):
             // A broker leaves a partition out when its response is full.
             guard let first else {
@@ -209,7 +209,7 @@ public struct PartitionMirror {
 
     /// The source's log may start inside a batch, which is mirrored whole.
     private mutating func skip(
-        to start: Int64, _ first: RecordBatchHeader?, _ response: FetchResponsePartition, _ log: Position
+        to start: Int64, first: RecordBatchHeader?, response: FetchResponsePartition, log: Position
     ) -> Verdict {
         guard first != nil || response.highWatermark <= start else { return .proceed }
         let resumption = min(start, first?.baseOffset ?? start)
@@ -219,10 +219,10 @@ public struct PartitionMirror {
         }
         if resumption > log.end { return log.end == 0 ? .begin(at: resumption) : .skip(log.end..<resumption) }
         phase = .following
-        return follow(first, response, log)
+        return follow(first: first, response: response, log: log)
     }
 
-    private func follow(_ first: RecordBatchHeader?, _ response: FetchResponsePartition, _ log: Position) -> Verdict {
+    private func follow(first: RecordBatchHeader?, response: FetchResponsePartition, log: Position) -> Verdict {
         if let first { return first.baseOffset < log.end ? PartitionMirror.diverged(before: log.end) : .append }
         // The source has ended a transaction, and everything was mirrored without a marker for it.
         if let open = log.open.first?.firstOffset, response.highWatermark == log.end,

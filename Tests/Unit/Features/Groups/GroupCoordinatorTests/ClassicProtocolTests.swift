@@ -16,12 +16,15 @@ import Testing
     private func add(_ id: Name, _ names: [Name]) {
         var request = JoinGroupRequest()
         request.protocolType = "consumer"
-        var member = ClassicMember(request, GroupClient(version: 5, clientID: "c", host: "/127.0.0.1"), id: id)
+        var member = ClassicMember(
+            request: request, client: GroupClient(version: 5, clientID: "c", host: "/127.0.0.1"), id: id)
         member.protocols = protocols(names)
         group.add(member)
     }
 
-    private func accepts(_ names: Name...) -> Bool { group.accepts("consumer", protocols(names)) }
+    private func accepts(_ names: Name...) -> Bool {
+        group.accepts(protocolType: "consumer", protocols: protocols(names))
+    }
 
     @Test func onlyWhatAllKnowCounts() {
         add("one", ["range", "sticky", "range"])
@@ -56,7 +59,7 @@ import Testing
             return member
         }
         let group = ClassicGroup(value)
-        #expect(group.accepts("consumer", protocols(["range"])))
+        #expect(group.accepts(protocolType: "consumer", protocols: protocols(["range"])))
         group.remove("two")
         #expect(group.selectProtocol() == "range")
     }

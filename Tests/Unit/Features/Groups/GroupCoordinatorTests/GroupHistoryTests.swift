@@ -44,22 +44,24 @@ struct GroupHistoryTests {
     @Test func theSameRefusalIsOneEventThatIsCounted() {
         var histories = GroupHistories()
         histories.note(event(5, reason: "r"), of: "g")
-        for number in 10..<10_010 { histories.note(refusal(number), .groupMaxSizeReached, of: "g") }
+        for number in 10..<10_010 { histories.note(refusal(number), error: .groupMaxSizeReached, of: "g") }
         histories.note(event(20_000, reason: "r"), of: "g")
         let events = histories.events(of: "g")
         #expect(events.map(\.time) == [5, 10_009, 20_000])
         #expect(events[1].count == 10_000 && events[1].firstTime == 10 && events[1].member?.id == "m10009")
         // Refusals with another reason, another client or another instance id are separate events.
-        histories.note(refusal(20_001), .inconsistentGroupProtocol, of: "g")
-        histories.note(refusal(20_002, client: "other"), .groupMaxSizeReached, of: "g")
-        histories.note(refusal(20_003, instance: "i1"), .groupMaxSizeReached, of: "g")
+        histories.note(refusal(20_001), error: .inconsistentGroupProtocol, of: "g")
+        histories.note(refusal(20_002, client: "other"), error: .groupMaxSizeReached, of: "g")
+        histories.note(refusal(20_003, instance: "i1"), error: .groupMaxSizeReached, of: "g")
         #expect(histories.events(of: "g").map(\.count) == [1, 10_000, 1, 1, 1, 1])
     }
 
     @Test func refusalsPushNothingElseOut() {
         var histories = GroupHistories()
         for number in 0..<64 { histories.note(event(number, reason: "r"), of: "g") }
-        for number in 100..<200 { histories.note(refusal(number, client: "c\(number)"), .unknownMemberId, of: "g") }
+        for number in 100..<200 {
+            histories.note(refusal(number, client: "c\(number)"), error: .unknownMemberId, of: "g")
+        }
         let events = histories.events(of: "g")
         #expect(events.prefix(64).map(\.kind) == Array(repeating: .joined, count: 64))
         #expect(events.dropFirst(64).map(\.time) == (184..<200).map(Int64.init))
@@ -70,7 +72,8 @@ struct GroupHistoryTests {
         let client = String(repeating: "c", count: 500)
         for group in 0..<400 {
             for number in 0..<32 {
-                histories.note(refusal(number, client: "\(number)\(client)"), .unknownMemberId, of: "group-\(group)")
+                histories.note(
+                    refusal(number, client: "\(number)\(client)"), error: .unknownMemberId, of: "group-\(group)")
             }
             #expect(histories.cost <= GroupHistories.limit + 2_000)
         }

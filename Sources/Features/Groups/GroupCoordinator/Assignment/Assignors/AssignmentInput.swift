@@ -50,7 +50,7 @@ struct AssignmentInput {
         var targets: [Name: PartitionSet] = [:]
         for (member, partitions) in zip(members, given) {
             var target: PartitionSet = [:]
-            for place in partitions { target.insert(place.topic, place.partition) }
+            for place in partitions { target.insert(topic: place.topic, partition: place.partition) }
             targets[member.id] = target
         }
         return targets

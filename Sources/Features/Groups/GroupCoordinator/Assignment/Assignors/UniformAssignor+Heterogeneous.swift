@@ -5,7 +5,7 @@ import MartletBytes
 extension UniformAssignor {
     static func assignHeterogeneous(_ input: AssignmentInput) -> [Name: PartitionSet] {
         var balance = Balance(input)
-        let open = Dictionary(grouping: unassigned(input, balance.given), by: \.topic)
+        let open = Dictionary(grouping: unassigned(in: input, given: balance.given), by: \.topic)
         // Topics with few subscribers come first, since topics with many subscribers can even out the differences.
         let topics = input.orderedTopics.sorted {
             (balance.readers[$0]?.count ?? 0, $0) < (balance.readers[$1]?.count ?? 0, $1)
@@ -48,7 +48,7 @@ private struct Balance {
         for partition in partitions {
             guard let place = poorest.pop(by: { given[$0].count }) else { return }
             given[place].append(partition)
-            poorest.push(place, given[place].count)
+            poorest.push(place: place, load: given[place].count)
         }
     }
 
@@ -72,9 +72,9 @@ private struct Balance {
             if let index = given[from].lastIndex(where: { $0.topic == topic }) {
                 given[to].append(given[from].remove(at: index))
                 hasMoved = true
-                richest.push(from, -given[from].count)
+                richest.push(place: from, load: -given[from].count)
             }
-            poorest.push(to, given[to].count)
+            poorest.push(place: to, load: given[to].count)
         }
         return hasMoved
     }
@@ -88,10 +88,10 @@ private struct LoadHeap {
     var isEmpty: Bool { entries.isEmpty }
 
     init(_ members: [(place: Int, load: Int)]) {
-        for member in members { push(member.place, member.load) }
+        for member in members { push(place: member.place, load: member.load) }
     }
 
-    mutating func push(_ place: Int, _ load: Int) {
+    mutating func push(place: Int, load: Int) {
         entries.append((load, place))
         var child = entries.count - 1
         while child > 0 {
@@ -107,7 +107,7 @@ private struct LoadHeap {
         while let entry = popEntry() {
             let current = load(entry.place)
             if current == entry.load { return entry.place }
-            push(entry.place, current)
+            push(place: entry.place, load: current)
         }
         return nil
     }

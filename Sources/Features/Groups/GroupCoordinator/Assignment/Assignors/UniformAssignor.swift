@@ -21,7 +21,7 @@ enum UniformAssignor {
         for place in byCount.prefix(longer) { quotas[place] += 1 }
 
         for place in given.indices { given[place].removeLast(max(given[place].count - quotas[place], 0)) }
-        var open = unassigned(input, given)[...]
+        var open = unassigned(in: input, given: given)[...]
         for place in given.indices {
             let missing = open.prefix(quotas[place] - given[place].count)
             given[place] += missing
@@ -31,7 +31,7 @@ enum UniformAssignor {
     }
 
     /// The partitions that no member has, by topic and partition.
-    static func unassigned(_ input: AssignmentInput, _ given: [[TopicIDPartition]]) -> [TopicIDPartition] {
+    static func unassigned(in input: AssignmentInput, given: [[TopicIDPartition]]) -> [TopicIDPartition] {
         let taken = Set(given.joined())
         return input.orderedTopics.flatMap { topic in
             (0..<(input.partitionCounts[topic] ?? 0)).lazy.map { TopicIDPartition(topic: topic, partition: $0) }

@@ -12,11 +12,11 @@ enum ClassicAssignment {
     }
 
     /// Reads the assignment of a member, without the partitions of deleted topics.
-    static func read(_ bytes: [UInt8], _ topics: TopicsImage) throws(Problem) -> PartitionSet {
+    static func read(_ bytes: [UInt8], topics: TopicsImage) throws(Problem) -> PartitionSet {
         guard !bytes.isEmpty else { return [:] }
         guard let parsed = parse(bytes) else { throw .malformed }
         if let data = parsed.userData, !data.isEmpty { throw .hasUserData }
-        return partitions(parsed.assignedPartitions.map { ($0.topic, $0.partitions) }, topics)
+        return partitions(parsed.assignedPartitions.map { ($0.topic, $0.partitions) }, topics: topics)
     }
 
     /// Returns nil if the bytes are not an assignment.
@@ -29,17 +29,17 @@ enum ClassicAssignment {
         }
     }
 
-    static func partitions(_ rows: [(topic: String, partitions: [Int32])], _ topics: TopicsImage) -> PartitionSet {
+    static func partitions(_ rows: [(topic: String, partitions: [Int32])], topics: TopicsImage) -> PartitionSet {
         var result: PartitionSet = [:]
         for row in rows {
             guard let topic = topics.id(of: row.topic) else { continue }
-            for partition in row.partitions { result.insert(topic, partition) }
+            for partition in row.partitions { result.insert(topic: topic, partition: partition) }
         }
         return result
     }
 
     /// - Parameter subscription: the member's subscription, whose version the assignment gets.
-    static func write(_ partitions: PartitionSet, for subscription: [UInt8], _ topics: TopicsImage) -> [UInt8] {
+    static func write(_ partitions: PartitionSet, for subscription: [UInt8], topics: TopicsImage) -> [UInt8] {
         var assignment = ConsumerProtocolAssignment()
         assignment.assignedPartitions = partitions.ordered.compactMap { id, partitions in
             topics[id].map { topic in

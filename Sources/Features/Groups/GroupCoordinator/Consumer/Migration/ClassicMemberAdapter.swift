@@ -17,50 +17,59 @@ struct ClassicMemberAdapter {
     // MARK: Join
 
     func join(
-        _ group: ModernGroup, _ request: JoinGroupRequest, _ client: GroupClient, _ token: ReplyToken,
-        _ effects: inout Effects<GroupMachine>
+        group: ModernGroup, request: JoinGroupRequest, client: GroupClient, token: ReplyToken,
+        effects: inout Effects<GroupMachine>
     ) {
         let id = request.member.isEmpty ? Name(effects.makeID().description) : request.member
         do throws(MemberRefusal) {
-            let subscription = try check(request, id, group)
+            let subscription = try check(request, memberID: id, group: group)
             guard client.version < 4 || !request.memberId.isEmpty || request.groupInstanceId != nil else {
-                return effects.reply(token, .joinGroup(.refusal(.memberIdRequired, member: id, client.version)))
+                return effects.reply(
+                    token, .joinGroup(.refusal(.memberIdRequired, member: id, version: client.version)))
             }
-            var change = try find(id, request, in: group)
-            change.after.metadata.update(request, subscription, client)
+            var change = try find(memberID: id, request: request, in: group)
+            change.after.metadata.update(request, subscription: subscription, client: client)
             let isLast = request.instance.map { migration.downgrades(byTakingOver: $0, in: group) } ?? false
-            let subscriptionChanged = membership.admit(change, to: request.group, client, &effects)
+            let subscriptionChanged = membership.admit(change, to: request.group, client: client, effects: &effects)
             let owned = ClassicAssignment.partitions(
-                subscription.ownedPartitions.map { ($0.topic, $0.partitions) }, store.image.topics)
+                subscription.ownedPartitions.map { ($0.topic, $0.partitions) }, topics: store.image.topics)
             if isLast {
-                joinDowngraded(id, request, owned, subscriptionChanged, from: group.epoch, token, &effects)
+                joinDowngraded(
+                    memberID: id, request: request, owned: owned, subscriptionChanged: subscriptionChanged,
+                    from: group.epoch, token: token, effects: &effects)
             } else {
-                reconciler.retargetIfDue(request.group, &effects)
-                reconciler.reconcile(request.group, id, owned, subscriptionChanged, &effects)
-                joined(id, request, token, &effects)
-                expectMember(id, request, &effects)
+                reconciler.retargetIfDue(groupID: request.group, effects: &effects)
+                reconciler.reconcile(
+                    groupID: request.group, memberID: id, owned: owned, subscriptionChanged: subscriptionChanged,
+                    effects: &effects)
+                joined(memberID: id, request: request, token: token, effects: &effects)
+                expectMember(memberID: id, request: request, effects: &effects)
             }
         } catch {
-            history.noteRefusal(error.code, error.message, NotedMember(request, client), of: request.group, effects.now)
-            effects.reply(token, .joinGroup(.refusal(error.code, client.version)))
+            history.noteRefusal(
+                error.code, reason: error.message, member: NotedMember(request: request, client: client),
+                of: request.group, effects.now)
+            effects.reply(token, .joinGroup(.refusal(error.code, version: client.version)))
         }
     }
 
     private func check(
-        _ request: JoinGroupRequest, _ id: Name, _ group: ModernGroup
+        _ request: JoinGroupRequest, memberID id: Name, group: ModernGroup
     ) throws(MemberRefusal) -> ClassicSubscription {
         guard store.rules.migration != .disabled else {
-            throw MemberRefusal(.inconsistentGroupProtocol, "the group migration is disabled")
+            throw MemberRefusal(code: .inconsistentGroupProtocol, message: "the group migration is disabled")
         }
         try membership.checkCapacity(group, for: id)
-        guard group.accepts(Name(request.protocolType), request.classicProtocols),
+        guard group.accepts(protocolType: Name(request.protocolType), protocols: request.classicProtocols),
             let subscription = request.classicProtocols.first.flatMap({ ClassicSubscription($0.metadata) })
-        else { throw MemberRefusal(.inconsistentGroupProtocol, "the member's protocols are not supported") }
+        else {
+            throw MemberRefusal(code: .inconsistentGroupProtocol, message: "the member's protocols are not supported")
+        }
         return subscription
     }
 
     private func find(
-        _ id: Name, _ request: JoinGroupRequest, in group: ModernGroup
+        memberID id: Name, request: JoinGroupRequest, in group: ModernGroup
     ) throws(MemberRefusal) -> MemberChange {
         guard let instance = request.instance else {
             let member = group.members[id] ?? ModernMember(id: id)
@@ -72,7 +81,7 @@ struct ClassicMemberAdapter {
     }
 
     private func joined(
-        _ id: Name, _ request: JoinGroupRequest, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+        memberID id: Name, request: JoinGroupRequest, token: ReplyToken, effects: inout Effects<GroupMachine>
     ) {
         var response = JoinGroupResponse()
         response.memberId = id.text
@@ -84,10 +93,10 @@ struct ClassicMemberAdapter {
 
     /// Sets the deadlines by which a member that has joined must send a heartbeat and SyncGroup.
     private func expectMember(
-        _ id: Name, _ request: JoinGroupRequest, _ effects: inout Effects<GroupMachine>
+        memberID id: Name, request: JoinGroupRequest, effects: inout Effects<GroupMachine>
     ) {
         effects.schedule(.consumerSession(request.group, member: id), after: Int64(request.sessionTimeoutMs))
-        expectRequest(id, request.group, for: request.timeouts.rebalance, &effects)
+        expectRequest(from: id, groupID: request.group, for: request.timeouts.rebalance, effects: &effects)
     }
 
     /// Handles the join of the last member of the consumer protocol, which now uses the classic one, and turns the
@@ -96,26 +105,29 @@ struct ClassicMemberAdapter {
     ///
     /// - Parameter epoch: the group's epoch before the member joined.
     private func joinDowngraded(
-        _ id: Name, _ request: JoinGroupRequest, _ owned: PartitionSet, _ subscriptionChanged: Bool,
-        from epoch: Int32, _ token: ReplyToken, _ effects: inout Effects<GroupMachine>
+        memberID id: Name, request: JoinGroupRequest, owned: PartitionSet, subscriptionChanged: Bool,
+        from epoch: Int32, token: ReplyToken, effects: inout Effects<GroupMachine>
     ) {
         let name = request.group
         let isStale = store.modern(name).assignment.isTargetStale
-        if !isStale { reconciler.reconcile(name, id, owned, subscriptionChanged, &effects) }
-        joined(id, request, token, &effects)
+        if !isStale {
+            reconciler.reconcile(
+                groupID: name, memberID: id, owned: owned, subscriptionChanged: subscriptionChanged, effects: &effects)
+        }
+        joined(memberID: id, request: request, token: token, effects: &effects)
         migration.downgrade(
-            name, generation: epoch, without: [], rebalances: store.modern(name).state != .stable,
-            because: "its last member of the consumer protocol goes on with the classic one", &effects)
+            groupID: name, generation: epoch, without: [], rebalances: store.modern(name).state != .stable,
+            because: "its last member of the consumer protocol goes on with the classic one", effects: &effects)
     }
 
     // MARK: Sync and heartbeat
 
     func sync(
-        _ group: ModernGroup, _ request: SyncGroupRequest, _ client: GroupClient, _ token: ReplyToken,
-        _ effects: inout Effects<GroupMachine>
+        group: ModernGroup, request: SyncGroupRequest, client: GroupClient, token: ReplyToken,
+        effects: inout Effects<GroupMachine>
     ) {
-        guard let (member, classic) = group.classicMember(request.member, request.instance) else {
-            let error = group.absence(of: request.member, request.instance)
+        guard let (member, classic) = group.classicMember(id: request.member, instanceID: request.instance) else {
+            let error = group.absence(of: request.member, instance: request.instance)
             return effects.reply(token, .syncGroup(.refusal(error)))
         }
         let name = classic.protocols.first?.name
@@ -128,7 +140,7 @@ struct ClassicMemberAdapter {
             error = .inconsistentGroupProtocol
         } else if group.assignment.targetEpoch > member.current.epoch, member.current.state != .unrevoked {
             error = .rebalanceInProgress
-            awaitJoin(member, request.group, &effects)
+            awaitJoin(of: member, groupID: request.group, effects: &effects)
         }
         guard error == .none else { return effects.reply(token, .syncGroup(.refusal(error))) }
         let timer = GroupTimer.consumerRebalance(request.group, member: member.id)
@@ -140,16 +152,17 @@ struct ClassicMemberAdapter {
         response.protocolType = request.protocolType
         response.protocolName = request.protocolName
         response.assignment = ClassicAssignment.write(
-            member.current.assigned.withoutEpochs, for: classic.protocols.first?.metadata ?? [], store.image.topics)
+            member.current.assigned.withoutEpochs, for: classic.protocols.first?.metadata ?? [],
+            topics: store.image.topics)
         effects.reply(token, .syncGroup(response))
     }
 
     func heartbeat(
-        _ group: ModernGroup, _ request: HeartbeatRequest, _ client: GroupClient, _ token: ReplyToken,
-        _ effects: inout Effects<GroupMachine>
+        group: ModernGroup, request: HeartbeatRequest, client: GroupClient, token: ReplyToken,
+        effects: inout Effects<GroupMachine>
     ) {
         var response = HeartbeatResponse()
-        if let (member, classic) = group.classicMember(request.member, request.instance) {
+        if let (member, classic) = group.classicMember(id: request.member, instanceID: request.instance) {
             if request.generationId != member.current.epoch {
                 response.errorCode = .illegalGeneration
             } else {
@@ -157,11 +170,11 @@ struct ClassicMemberAdapter {
                     .consumerSession(request.group, member: member.id), after: Int64(classic.sessionTimeout))
                 if group.needsJoin(of: member) {
                     response.errorCode = .rebalanceInProgress
-                    awaitJoin(member, request.group, &effects)
+                    awaitJoin(of: member, groupID: request.group, effects: &effects)
                 }
             }
         } else {
-            response.errorCode = group.absence(of: request.member, request.instance)
+            response.errorCode = group.absence(of: request.member, instance: request.instance)
         }
         effects.reply(token, .heartbeat(response))
     }
@@ -169,14 +182,14 @@ struct ClassicMemberAdapter {
     /// Sets the deadline by which a member that is told to join must do so. Telling it again does not prolong the
     /// deadline.
     private func awaitJoin(
-        _ member: ModernMember, _ name: Name, _ effects: inout Effects<GroupMachine>
+        of member: ModernMember, groupID name: Name, effects: inout Effects<GroupMachine>
     ) {
         guard !store.awaited.contains(.consumerRebalance(name, member: member.id)) else { return }
-        expectRequest(member.id, name, for: Int64(member.metadata.rebalanceTimeout), &effects)
+        expectRequest(from: member.id, groupID: name, for: Int64(member.metadata.rebalanceTimeout), effects: &effects)
     }
 
     private func expectRequest(
-        _ member: Name, _ name: Name, for wait: Int64, _ effects: inout Effects<GroupMachine>
+        from member: Name, groupID name: Name, for wait: Int64, effects: inout Effects<GroupMachine>
     ) {
         let timer = GroupTimer.consumerRebalance(name, member: member)
         store.awaited.insert(timer)
@@ -186,8 +199,8 @@ struct ClassicMemberAdapter {
     // MARK: Leave
 
     func leave(
-        _ group: ModernGroup, _ request: LeaveGroupRequest, _ client: GroupClient, _ token: ReplyToken,
-        _ effects: inout Effects<GroupMachine>
+        group: ModernGroup, request: LeaveGroupRequest, client: GroupClient, token: ReplyToken,
+        effects: inout Effects<GroupMachine>
     ) {
         var response = LeaveGroupResponse()
         var leaving: Set<Name> = []
@@ -201,14 +214,15 @@ struct ClassicMemberAdapter {
                 response.members.append(identity.left(error.code))
             }
         }
-        membership.removeMembers(leaving, of: request.group, .left, because: reason ?? "asked to leave", &effects)
+        membership.removeMembers(
+            leaving, of: request.group, kind: .left, because: reason ?? "asked to leave", effects: &effects)
         effects.reply(token, .leaveGroup(response.flattened(for: client.version)))
     }
 }
 
 extension ModernGroup {
     /// Whether a member with these protocols can join the other members of the classic protocol.
-    func accepts(_ type: Name, _ protocols: [ClassicProtocol]) -> Bool {
+    func accepts(protocolType type: Name, protocols: [ClassicProtocol]) -> Bool {
         guard type == "consumer" else { return false }
         let others = members.values.compactMap(\.metadata.classic)
         var supporters: [Name: Int] = [:]
@@ -219,14 +233,14 @@ extension ModernGroup {
     }
 
     fileprivate func classicMember(
-        _ id: Name, _ instance: Name?
+        id: Name, instanceID instance: Name?
     ) -> (member: ModernMember, classic: ModernMember.ClassicSide)? {
         guard let member = instance.map({ staticMember($0) }) ?? members[id], member.id == id else { return nil }
         return member.metadata.classic.map { (member, $0) }
     }
 
     /// The error for a request of a classic member that the group does not have.
-    fileprivate func absence(of id: Name, _ instance: Name?) -> ErrorCode {
+    fileprivate func absence(of id: Name, instance: Name?) -> ErrorCode {
         guard let holder = instance.flatMap({ staticMember($0) }) else { return .unknownMemberId }
         return holder.id == id ? .unknownMemberId : .fencedInstanceId
     }
@@ -236,7 +250,7 @@ extension ModernGroup {
         if member.current.epoch < assignment.targetEpoch { return true }
         switch member.current.state {
         case .unrevoked: return true
-        case .unreleased: return !assignment.isWaiting(member.id, member.current)
+        case .unreleased: return !assignment.isWaiting(memberID: member.id, current: member.current)
         case .stable, .unknown: return false
         }
     }

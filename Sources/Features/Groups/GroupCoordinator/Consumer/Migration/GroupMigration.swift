@@ -15,10 +15,11 @@ struct GroupMigration {
     // MARK: Upgrade
 
     /// Returns the consumer group that a classic group would become. Throws if the group cannot change its protocol.
-    func upgraded(_ classic: ClassicGroup, _ name: Name) throws(MemberRefusal) -> ModernGroup {
+    func upgraded(_ classic: ClassicGroup, groupID name: Name) throws(MemberRefusal) -> ModernGroup {
         func refusal(_ reason: String) -> MemberRefusal {
             MemberRefusal(
-                .groupIdNotFound, "Cannot upgrade classic group \(name) to consumer group because \(reason).")
+                code: .groupIdNotFound,
+                message: "Cannot upgrade classic group \(name) to consumer group because \(reason).")
         }
         guard store.rules.migration.upgrades else { throw refusal("online upgrade is disabled") }
         guard classic.protocolType == "consumer" else {
@@ -49,7 +50,7 @@ struct GroupMigration {
     {
         let metadata = classic.protocolName.flatMap(member.metadata(for:)) ?? member.protocols.first?.metadata ?? []
         guard let subscription = ClassicSubscription(metadata) else { throw .malformed }
-        let assigned = try ClassicAssignment.read(member.assignment, store.image.topics)
+        let assigned = try ClassicAssignment.read(member.assignment, topics: store.image.topics)
         var upgraded = ModernMember(id: member.id)
         upgraded.metadata.instanceID = member.instanceID
         upgraded.metadata.rackID = subscription.rackID.map { Name($0) }
@@ -70,39 +71,42 @@ struct GroupMigration {
     /// Replaces a classic group by a consumer group. The deadlines of the classic group stay set: they have no effect,
     /// unless the write fails and the classic group returns.
     func convert(
-        _ name: Name, _ classic: ClassicGroup, to group: ModernGroup, _ effects: inout Effects<GroupMachine>
+        groupID name: Name, classic: ClassicGroup, to group: ModernGroup, effects: inout Effects<GroupMachine>
     ) {
-        classic.release(.rebalanceInProgress, &effects)
-        store.write(.classicGroup(name, nil), &effects)
+        classic.release(.rebalanceInProgress, effects: &effects)
+        store.write(.classicGroup(name, nil), effects: &effects)
         guard !group.members.isEmpty else { return }
         let members = group.orderedMembers
-        for member in members { store.write(.consumerMember(name, member: member.id, member.metadata.value), &effects) }
+        for member in members {
+            store.write(.consumerMember(name, member: member.id, member.metadata.value), effects: &effects)
+        }
         var value = ConsumerGroupMetadataValue()
         value.epoch = group.epoch
         value.metadataHash = group.assignment.metadataHash
-        store.write(.consumerGroup(name, value), &effects)
+        store.write(.consumerGroup(name, value), effects: &effects)
         for member in members {
             let target = group.assignment.targets[member.id] ?? [:]
-            store.write(.consumerTargetMember(name, member: member.id, target.targetValue), &effects)
+            store.write(.consumerTargetMember(name, member: member.id, target.targetValue), effects: &effects)
         }
         var target = ConsumerGroupTargetAssignmentMetadataValue()
         target.assignmentEpoch = group.assignment.targetEpoch
         target.assignmentTimestamp = group.assignment.targetTime
-        store.write(.consumerTarget(name, target), &effects)
+        store.write(.consumerTarget(name, target), effects: &effects)
         for member in members {
-            store.write(.consumerCurrent(name, member: member.id, member.current.value), &effects)
+            store.write(.consumerCurrent(name, member: member.id, member.current.value), effects: &effects)
             effects.schedule(
                 .consumerSession(name, member: member.id), after: store.sessionTimeout(of: member, in: name))
         }
         history.note(
-            .converted, nil, "from classic: a member of the consumer protocol joins", of: name, effects.now)
+            .converted, member: nil, reason: "from classic: a member of the consumer protocol joins", of: name,
+            effects.now)
     }
 
     // MARK: Downgrade
 
     /// Whether the group becomes a classic one when these members leave: all others use the classic protocol, and the
     /// rules allow it.
-    func downgradesWithout(_ ids: Set<Name>, _ group: ModernGroup) -> Bool {
+    func downgradesWithout(_ ids: Set<Name>, in group: ModernGroup) -> Bool {
         let count = group.members.count - ids.count
         return count > 0 && count <= store.rules.maximumSize && store.rules.migration.downgrades
             && group.members.allSatisfy { id, member in member.isClassic || ids.contains(id) }
@@ -119,8 +123,8 @@ struct GroupMigration {
     ///
     /// - Parameter rebalances: whether the classic group begins with a rebalance.
     func downgrade(
-        _ name: Name, generation: Int32, without ids: Set<Name>, rebalances: Bool, because reason: String,
-        _ effects: inout Effects<GroupMachine>
+        groupID name: Name, generation: Int32, without ids: Set<Name>, rebalances: Bool, because reason: String,
+        effects: inout Effects<GroupMachine>
     ) {
         let group = store.modern(name)
         let members = group.orderedMembers.filter { !ids.contains($0.id) }.compactMap { member in
@@ -128,33 +132,35 @@ struct GroupMigration {
                 var assignment = group.assignment.targets[member.id] ?? [:]
                 if assignment.isEmpty { assignment = member.current.assigned.withoutEpochs }
                 return ClassicMember(
-                    member, classic,
+                    member: member, classic: classic,
                     assignment: ClassicAssignment.write(
-                        assignment, for: classic.protocols.first?.metadata ?? [], store.image.topics))
+                        assignment, for: classic.protocols.first?.metadata ?? [], topics: store.image.topics))
             }
         }
-        store.removeModern(name, group, &effects)
+        store.removeModern(groupID: name, group: group, effects: &effects)
         let classic = ClassicGroup(generation: generation, members: members, at: effects.now.wall)
-        store.groups.set(name, .classic(classic), in: effects.version)
+        store.groups.set(name, to: .classic(classic), in: effects.version)
         effects.write(.classicGroup(name, classic.record(at: effects.now.wall)))
-        for member in members { classic.renewSession(of: member.id, in: name, &effects) }
-        history.note(.converted, nil, "to classic: \(reason)", of: name, effects.now)
-        if rebalances { rebalancer.rebalance(name, classic, because: reason, by: nil, &effects) }
+        for member in members { classic.renewSession(of: member.id, in: name, effects: &effects) }
+        history.note(.converted, member: nil, reason: "to classic: \(reason)", of: name, effects.now)
+        if rebalances {
+            rebalancer.rebalance(groupID: name, group: classic, because: reason, by: nil, effects: &effects)
+        }
     }
 
     /// Turns a consumer group without members into a classic one. The group's history does not mention it.
     func convertEmptyToClassic(
-        _ name: Name, _ group: ModernGroup, _ effects: inout Effects<GroupMachine>
+        groupID name: Name, group: ModernGroup, effects: inout Effects<GroupMachine>
     ) -> ClassicGroup {
-        store.removeModern(name, group, &effects)
+        store.removeModern(groupID: name, group: group, effects: &effects)
         let classic = ClassicGroup()
-        store.groups.set(name, .classic(classic), in: effects.version)
+        store.groups.set(name, to: .classic(classic), in: effects.version)
         return classic
     }
 }
 
 extension ClassicMember {
-    init(_ member: ModernMember, _ classic: ModernMember.ClassicSide, assignment: [UInt8]) {
+    init(member: ModernMember, classic: ModernMember.ClassicSide, assignment: [UInt8]) {
         id = member.id
         instanceID = member.metadata.instanceID
         clientID = member.metadata.clientID.text
