@@ -127,9 +127,13 @@ import Testing
 
     /// Input that arrives after the close resets the connection. So the response is larger than a socket's buffers, which
     /// keeps the server from closing before the client reads. The second frame is small enough to arrive at once.
+    ///
+    /// Closing with unread input resets the connection too. A fast client has the whole response by then, so the test looks
+    /// for the reset itself.
     @Test func closingAfterFlushSendsEverythingFirst() throws {
         let responseBytes = 20_000_000
         let responses = Reports<Int>()
+        let closings = Reports<CloseReason>()
         let server = try TestServer { connection in
             let handler = ScriptedHandler(connection)
             handler.onFrame = { _ in
@@ -139,6 +143,7 @@ import Testing
                 responses.report(responseBytes)
                 return .consumed
             }
+            handler.onClosed = { closings.report($0) }
             return handler
         }
         defer { server.stop() }
@@ -148,6 +153,8 @@ import Testing
         // What follows the first frame is not delivered any more, nor does it harm the response.
         try client.send(frame(pattern(20_000)))
         #expect(try client.receiveFrame() == pattern(responseBytes))
+        #expect(closings.next() != nil)
+        #expect(client.takeError() == 0, "the server has closed with unread input")
         #expect(client.receiveEnd())
     }
 

@@ -96,6 +96,14 @@ final class TestClient: Sendable {
         return got == 0 || got < 0 && errno == ECONNRESET
     }
 
+    /// Returns and clears the socket's pending error, which a reset sets; 0 if there is none.
+    func takeError() -> Int32 {
+        var error: Int32 = 0
+        var length = socklen_t(MemoryLayout<Int32>.size)
+        getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &length)
+        return error
+    }
+
     func finishSending() { shutdown(descriptor, Int32(SHUT_WR)) }
 
     /// Closes so that the peer gets a reset.
