@@ -106,7 +106,7 @@ package final class CredentialSource {
         switch method {
         case .password(let credentials): completion(.success(credentials))
         case .tokenFile(let path):
-            eventLoop.run(patientlyOn: pool, job: { CredentialSource.read(path) }, completion: completion)
+            eventLoop.run(on: pool, job: { CredentialSource.read(path) }, completion: completion)
         case .tokenEndpoint(let request):
             getToken(completion: completion) { requestToken(request) }
         case .tokenCallback(let callback):

@@ -92,7 +92,7 @@ package final class SecuredLink: ClientLink, FrameReceiver {
         {
             state = .working
             securer.eventLoop.run(
-                patientlyOn: securer.pool, job: { exchange.received(responseBytes) }, completion: handle)
+                on: securer.pool, job: { exchange.received(responseBytes) }, completion: handle)
         } else {
             handler?.linkReceived(frame)
         }

@@ -124,7 +124,7 @@ private final class SocketLink: ClientLink {
             return tryNext(nil)
         }
         let host = HostPort(host: endpoint.host, port: endpoint.port)
-        eventLoop.run(patientlyOn: resolvers, job: { Result { () throws(ResolutionError) in try host.resolve() } }) {
+        eventLoop.run(on: resolvers, job: { Result { () throws(ResolutionError) in try host.resolve() } }) {
             found in
             switch found {
             case .success(let addresses):

@@ -134,17 +134,17 @@ package final class ControlThread {
         }
     }
 
-    private func move(to store: String?, isTrial: Bool, _ reply: @escaping @Sendable (ControllerError?) -> Void) {
+    private func move(to store: String?, isDryRun: Bool, _ reply: @escaping @Sendable (ControllerError?) -> Void) {
         // Where the metadata is now says nothing about where it will be.
         if (store == nil ? migrationToEtcd?.isUnderWay : migrationFromEtcd?.isUnderWay) == true {
             return reply(
                 ControllerError(.invalidRequest, "the metadata is moving the other way: try again when that has ended"))
         }
         if let store {
-            if let migrationToEtcd { return migrationToEtcd.begin(store, isTrial: isTrial, reply: reply) }
+            if let migrationToEtcd { return migrationToEtcd.begin(store, isDryRun: isDryRun, reply: reply) }
             reply(ControllerError(.invalidRequest, "this broker is a member of a cluster already"))
         } else {
-            if let migrationFromEtcd { return migrationFromEtcd.begin(isTrial: isTrial, reply: reply) }
+            if let migrationFromEtcd { return migrationFromEtcd.begin(isDryRun: isDryRun, reply: reply) }
             reply(nil)
         }
     }
@@ -171,9 +171,9 @@ package final class ControlThread {
         case .changeInSyncReplicas(let changes, let reply): controllerEvents.changeInSyncReplicas(changes, reply)
         case .leaveInSyncReplicas(let partitions): controllerEvents.leaveInSyncReplicas(partitions)
         case .producerIDs(let reply): controllerEvents.allocateProducerIDs(reply)
-        case .move(let store, let isTrial, let reply): move(to: store, isTrial: isTrial, reply)
-        case .recover(let isTrial, let reply):
-            if let cluster { return cluster.recover(isTrial: isTrial, reply: reply) }
+        case .move(let store, let isDryRun, let reply): move(to: store, isDryRun: isDryRun, reply)
+        case .recover(let isDryRun, let reply):
+            if let cluster { return cluster.recover(isDryRun: isDryRun, reply: reply) }
             reply(
                 ControllerError(.invalidRequest, "there is nothing to recover: this broker is alone, and uses no etcd"))
         case .applied(let update): publisher.applied(update)

@@ -103,14 +103,14 @@ public final class EtcdMetadataLog: MetadataLog {
     ///
     /// - Parameters:
     ///   - image: the metadata up to the newest entry that was delivered.
-    ///   - isTrial: whether it is only found out if that would be done.
+    ///   - isDryRun: whether it is only found out if that would be done.
     ///   - completion: gets the reason if the log is not recovered. It is not called after the log was closed.
     public func recover(
-        from image: ClusterImage, clusterID: String, isTrial: Bool, completion: @escaping (RecoveryProblem?) -> Void
+        from image: ClusterImage, clusterID: String, isDryRun: Bool, completion: @escaping (RecoveryProblem?) -> Void
     ) {
         guard let source = copy(of: image, clusterID: clusterID, time: 0) else { return completion(.unreadable) }
         MetadataRecovery(client, reader.keys, LogReplacement(source), if: .lacks(source.newest), completion: completion)
-            .run(isTrial: isTrial) { [reader] in
+            .run(isDryRun: isDryRun) { [reader] in
                 guard reader.newest == source.newest else { return .outdated }
                 // A response from before the loss may still be on its way, and would put this broker ahead of its own recovery.
                 reader.stop(.otherHistory("it lacks record \(source.newest.position.offset)"))

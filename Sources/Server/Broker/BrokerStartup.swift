@@ -219,7 +219,7 @@ struct BrokerStartup {
                     context.status.enter(.recovering)
                     let node = context.nodeID
                     loop.run(
-                        patientlyOn: context.pool, job: { context.partitions.putStraysAside(image, of: node) }
+                        on: context.pool, job: { context.partitions.putStraysAside(image, of: node) }
                     ) { holders in
                         for (directoryManager, holders) in zip(directoryManagers, holders) {
                             directoryManager.hold(holders)

@@ -105,7 +105,7 @@ extension DiskScheduler {
             return flushEnded(outcome, of: client)
         }
         directories[client.directory.rawValue].poolWrites[ObjectIdentifier(client)] = shard.now
-        shard.run(patientlyOn: pool, job: { TimedWrite(flush.perform) }) { [self] outcome in
+        shard.run(on: pool, job: { TimedWrite(flush.perform) }) { [self] outcome in
             poolWriteEnded(outcome, of: client)
             let isWritten = flushEnded(outcome, of: client)
             if isWritten { resume(client) }

@@ -41,7 +41,7 @@ extension DiskScheduler {
         guard !directories[index].coldFlushes.isEmpty else { return }
         let job = exchange(&directories[index].coldFlushes, with: [])
         let flushes = job.map(\.flush)
-        shard.run(patientlyOn: pool, job: { flushes.map { TimedWrite($0.perform).error } }) { [self] errors in
+        shard.run(on: pool, job: { flushes.map { TimedWrite($0.perform).error } }) { [self] errors in
             for (taken, error) in zip(job, errors) {
                 directories[index].poolWrites[ObjectIdentifier(taken.client)] = nil
                 // These writes are expected to be slow, so their time says nothing about the directory.

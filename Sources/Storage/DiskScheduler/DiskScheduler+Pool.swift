@@ -9,7 +9,7 @@ extension DiskScheduler {
         guard let write = try client.log.takeOwnedWrite() else { return }
         keepStaged(client)
         directories[client.directory.rawValue].poolWrites[ObjectIdentifier(client)] = shard.now
-        shard.run(patientlyOn: pool, job: { TimedWrite(write.perform) }) { [self] outcome in
+        shard.run(on: pool, job: { TimedWrite(write.perform) }) { [self] outcome in
             poolWriteEnded(outcome, of: client)
             if let error = outcome.error {
                 writeFailed(client, with: error)

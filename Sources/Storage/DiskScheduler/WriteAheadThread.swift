@@ -171,7 +171,7 @@ private final class WriteAheadLoop {
         let job = { @Sendable [directory] in
             Result { () throws(FileError) in try directory.createWriteAheadFile(order) }
         }
-        loop.run(patientlyOn: pool, job: job) { [unowned self] created in
+        loop.run(on: pool, job: job) { [unowned self] created in
             switch created {
             case .success(let file):
                 writer.add(file, for: order)

@@ -50,7 +50,7 @@ public protocol JobPool: Sendable {
 extension EventLoopProtocol {
     /// Runs `job` on the pool, and `completion` here with its result. If the pool has no room, it retries soon.
     public func run<Result: Sendable>(
-        patientlyOn pool: any JobPool, job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void
+        on pool: any JobPool, job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void
     ) {
         let reply = expect(completion)
         submit({ reply(job()) }, to: pool)

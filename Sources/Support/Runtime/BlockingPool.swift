@@ -64,7 +64,7 @@ extension EventLoop {
     /// event loop has ended by then, the result is dropped.
     ///
     /// - Throws: if the queue is full, or the pool has been shut down. Neither closure runs then.
-    public func run<Result: Sendable>(
+    public func runOrRefuse<Result: Sendable>(
         on pool: BlockingPool, job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void
     ) throws(BlockingPool.Refused) {
         let result = JobResult<Result>()

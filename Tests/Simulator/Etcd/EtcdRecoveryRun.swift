@@ -198,6 +198,6 @@ private final class RecoveringBroker {
     func writeSnapshot() { log.writeSnapshot(of: image, now: 0) { _ in } }
 
     func recover(completion: @escaping (RecoveryProblem?) -> Void) {
-        log.recover(from: image, clusterID: "model", isTrial: false, completion: completion)
+        log.recover(from: image, clusterID: "model", isDryRun: false, completion: completion)
     }
 }

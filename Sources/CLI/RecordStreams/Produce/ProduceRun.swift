@@ -115,7 +115,7 @@ package final class ProduceRun {
         isReading = true
         if let prompt = messages.prompt { session.write(prompt) }
         do throws(BlockingPool.Refused) {
-            try session.eventLoop.run(on: session.pool, job: { readPiece(ProduceRun.pieceSize) }) {
+            try session.eventLoop.runOrRefuse(on: session.pool, job: { readPiece(ProduceRun.pieceSize) }) {
                 self.inputArrived($0)
             }
         } catch {

@@ -60,7 +60,7 @@ package struct OnlineRecovery {
         for broker in brokers { report(.examined(broker: broker, offset: offsets[broker])) }
         let newest = brokers.first { offsets[$0] == offsets.values.max() }
         guard let source = from ?? newest, let offset = offsets[source] else { return completion(.success(.noSource)) }
-        store(from: source, isTrial: true, else: completion) {
+        store(from: source, isDryRun: true, else: completion) {
             guard from != nil || offsets.count == brokers.count else {
                 return completion(.success(.uncertainSource(newest: source)))
             }
@@ -68,7 +68,7 @@ package struct OnlineRecovery {
                 report(.newerThanSource(broker: broker, source: source))
             }
             if isDryRun { return completion(.success(.wouldStore(source: source))) }
-            store(from: source, isTrial: false, else: completion) {
+            store(from: source, isDryRun: false, else: completion) {
                 report(.stored(source: source))
                 let following = offsets.filter { $0.value <= offset }.keys.sorted()
                 let deadline = client.loop.now + Self.followTimeout
@@ -81,10 +81,10 @@ package struct OnlineRecovery {
     }
 
     private func store(
-        from broker: Int32, isTrial: Bool, else completion: @escaping AdminCompletion<Outcome>,
+        from broker: Int32, isDryRun: Bool, else completion: @escaping AdminCompletion<Outcome>,
         onSuccess: @escaping () -> Void
     ) {
         client.admin.settings.recoverMetadata(
-            from: broker, isTrial: isTrial, completion: orFail(completion) { onSuccess() })
+            from: broker, isDryRun: isDryRun, completion: orFail(completion) { onSuccess() })
     }
 }

@@ -140,17 +140,17 @@ public struct SettingsAdmin {
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         let what = "changing the settings of \(resource)"
-        alter(resource, changes, isTrial: validateOnly, doing: what, completion: completion)
+        alter(resource, changes, isDryRun: validateOnly, doing: what, completion: completion)
     }
 
     /// Has a broker of Martlet store its metadata in an etcd that has lost it.
     ///
-    /// - Parameter isTrial: whether the broker only finds out if it would do that.
+    /// - Parameter isDryRun: whether the broker only finds out if it would do that.
     public func recoverMetadata(
-        from broker: Int32, isTrial: Bool, completion: @escaping (Result<Void, ClientError>) -> Void
+        from broker: Int32, isDryRun: Bool, completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         let change = SettingOverride(name: "martlet.metadata.recover", value: "true")
-        alter(.broker(broker), [change], isTrial: isTrial, doing: "asking broker \(broker)", completion: completion)
+        alter(.broker(broker), [change], isDryRun: isDryRun, doing: "asking broker \(broker)", completion: completion)
     }
 
     /// Adds a value to a setting that is a list, or removes it. The broker does that in one step, so two such changes at the same
@@ -163,12 +163,12 @@ public struct SettingsAdmin {
         let change = IncrementalAlterConfigsRequest.AlterableConfig(
             name: setting, configOperation: operation, value: value)
         alter(
-            resource, configs: [change], isTrial: false, doing: "changing the settings of \(resource)",
+            resource, configs: [change], isDryRun: false, doing: "changing the settings of \(resource)",
             completion: completion)
     }
 
     private func alter(
-        _ resource: SettingsOwner, _ changes: [SettingOverride], isTrial: Bool, doing what: String,
+        _ resource: SettingsOwner, _ changes: [SettingOverride], isDryRun: Bool, doing what: String,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         let configs = changes.map { change in
@@ -176,16 +176,16 @@ public struct SettingsAdmin {
             return IncrementalAlterConfigsRequest.AlterableConfig(
                 name: change.name, configOperation: operation, value: change.value)
         }
-        alter(resource, configs: configs, isTrial: isTrial, doing: what, completion: completion)
+        alter(resource, configs: configs, isDryRun: isDryRun, doing: what, completion: completion)
     }
 
     private func alter(
-        _ resource: SettingsOwner, configs: [IncrementalAlterConfigsRequest.AlterableConfig], isTrial: Bool,
+        _ resource: SettingsOwner, configs: [IncrementalAlterConfigsRequest.AlterableConfig], isDryRun: Bool,
         doing what: String,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         var request = IncrementalAlterConfigsRequest()
-        request.validateOnly = isTrial
+        request.validateOnly = isDryRun
         var entry = IncrementalAlterConfigsRequest.AlterConfigsResource()
         entry.resourceType = resource.type
         entry.resourceName = resource.name

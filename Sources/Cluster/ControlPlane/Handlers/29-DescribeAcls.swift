@@ -22,7 +22,7 @@ enum DescribeAclsHandler {
         let mirrors = body.asksForOrigins ? context.image.mirrors : nil
         func describe(_ acls: @escaping @Sendable () -> AclsImage) {
             environment.loop.run(
-                patientlyOn: pool, job: { DescribeAclsResponse(body.select(from: acls()), origins: mirrors) },
+                on: pool, job: { DescribeAclsResponse(body.select(from: acls()), origins: mirrors) },
                 completion: respond)
         }
         guard body.suggested else { return describe { [acls = context.image.acls] in acls } }

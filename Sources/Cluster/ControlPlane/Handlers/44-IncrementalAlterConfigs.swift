@@ -28,14 +28,14 @@ enum IncrementalAlterConfigsHandler {
         if refused.isEmpty, let change = onlyChange(of: BrokerSetting.metadataStore.name, body, context) {
             let store = change.configOperation == 0 ? change.value : nil
             return controllerChannel.moveMetadata(
-                to: store, isTrial: body.validateOnly,
+                to: store, isDryRun: body.validateOnly,
                 completion: respondLater(key: change.name, body: body, context: context))
         }
         if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.recover", body, context),
             change.value == "true"
         {
             return controllerChannel.recoverMetadata(
-                isTrial: body.validateOnly, completion: respondLater(key: change.name, body: body, context: context))
+                isDryRun: body.validateOnly, completion: respondLater(key: change.name, body: body, context: context))
         }
         let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
         context.decide { [body, user = context.actingUser] controller, _ in

@@ -34,7 +34,7 @@ struct TLSTrial: Sendable {
         let controller = Controller(configuration: view.configurationAtStart, image: view.image)
         let (settings, resume) = (view.liveSettings, session.postpone())
         session.environment.loop.run(
-            patientlyOn: view.pool, job: { passed.trying(records(controller), over: settings, on: listeners) }
+            on: view.pool, job: { passed.trying(records(controller), over: settings, on: listeners) }
         ) { outcome in
             session.tlsTrial = if let problem = outcome.problem { .failure(problem) } else { .success(()) }
             resume()

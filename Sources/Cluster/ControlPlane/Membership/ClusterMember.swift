@@ -99,10 +99,10 @@ final class ClusterMember {
     }
 
     /// Stores this broker's metadata in an etcd that has lost it. `reply` gets the reason if that is not done.
-    func recover(isTrial: Bool, reply: @escaping (ControllerError?) -> Void) {
+    func recover(isDryRun: Bool, reply: @escaping (ControllerError?) -> Void) {
         let image = store.follower.image
-        store.metadataLog.recover(from: image, clusterID: context.identity.id, isTrial: isTrial) { problem in
-            if problem == nil, !isTrial {
+        store.metadataLog.recover(from: image, clusterID: context.identity.id, isDryRun: isDryRun) { problem in
+            if problem == nil, !isDryRun {
                 Logger(label: "cluster").warning(
                     "the metadata log in etcd begins anew, with the metadata of this broker",
                     metadata: ["record": .init(image.position.offset)])

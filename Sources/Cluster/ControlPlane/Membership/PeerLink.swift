@@ -75,7 +75,7 @@ final class PeerLink {
         guard !isClosed else { return }
         if let address { return connect(to: address) }
         let host = peer.address
-        loop.run(patientlyOn: resolvers, job: { (try? host.resolve())?.first }) { [self] found in
+        loop.run(on: resolvers, job: { (try? host.resolve())?.first }) { [self] found in
             address = found
             if let found { connect(to: found) } else { handle(.failed) }
         }

@@ -57,14 +57,14 @@ final class MigrationFromEtcd {
     }
 
     /// - Parameter reply: gets the reason if the broker is not alone.
-    func begin(isTrial: Bool, reply: @escaping MoveReplies.Reply) {
+    func begin(isDryRun: Bool, reply: @escaping MoveReplies.Reply) {
         switch state {
         case .alone: return reply(nil)
         case .copying, .settling: return replies.add(reply)
         case .member: break
         }
         if let problem = problem(with: proposals.follower.image) { return reply(problem) }
-        if isTrial { return reply(nil) }
+        if isDryRun { return reply(nil) }
         replies.add(reply)
         state = .copying
         // This comes after all changes that were requested before.

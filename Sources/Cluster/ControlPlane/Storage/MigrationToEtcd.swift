@@ -64,7 +64,7 @@ final class MigrationToEtcd {
     /// - Parameters:
     ///   - store: the address of an etcd, with the name of the cluster.
     ///   - reply: gets the reason if the broker is not the first one of the cluster.
-    func begin(_ store: String, isTrial: Bool, reply: @escaping MoveReplies.Reply) {
+    func begin(_ store: String, isDryRun: Bool, reply: @escaping MoveReplies.Reply) {
         let settings: ClusterSettings
         do throws(StartupError) {
             settings = try context.clusterSettings(at: store)
@@ -80,12 +80,12 @@ final class MigrationToEtcd {
         case .preparing, .moving: return replies.add(reply)
         case .alone: break
         }
-        if !isTrial { (state, address) = (.preparing, settings.address) }
+        if !isDryRun { (state, address) = (.preparing, settings.address) }
         do {
             try prepare(
-                settings: settings, store: store, etcd: try settings.makeClient(loop), isTrial: isTrial, reply: reply)
+                settings: settings, store: store, etcd: try settings.makeClient(loop), isDryRun: isDryRun, reply: reply)
         } catch {
-            refuse("\(error)", isTrial: isTrial, reply)
+            refuse("\(error)", isDryRun: isDryRun, reply)
         }
     }
 
@@ -95,14 +95,14 @@ final class MigrationToEtcd {
     // MARK: Preparing
 
     private func prepare(
-        settings: ClusterSettings, store: String, etcd: any EtcdClient, isTrial: Bool,
+        settings: ClusterSettings, store: String, etcd: any EtcdClient, isDryRun: Bool,
         reply: @escaping MoveReplies.Reply
     ) throws {
         var random = ProcessRandomNumberGenerator()
         let successor = LogSuccessor(address: store, entry: ProposalID(.random(using: &random)))
         let arrival = MetadataUpload(
             context: context, settings: settings, etcd: etcd, id: successor.entry, loop: loop, jobs: home.jobs)
-        if isTrial {
+        if isDryRun {
             return arrival.founder.check { problem in
                 reply(problem.map { ControllerError(.invalidConfig, "\($0)") })
             }
@@ -117,10 +117,10 @@ final class MigrationToEtcd {
         }
     }
 
-    private func refuse(_ reason: String, isTrial: Bool = false, _ reply: MoveReplies.Reply? = nil) {
+    private func refuse(_ reason: String, isDryRun: Bool = false, _ reply: MoveReplies.Reply? = nil) {
         let error = ControllerError(.invalidConfig, "the broker stays alone: \(reason)")
         reply?(error)
-        if isTrial { return }
+        if isDryRun { return }
         log.warning("the metadata does not move to etcd", metadata: ["reason": "\(reason)"])
         (state, address) = (.alone, nil)
         replies.end(error)

@@ -7,6 +7,6 @@ struct PoolJobs: StoreJobs {
     let pool: BlockingPool
 
     func run<Result: Sendable>(_ job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void) {
-        loop.run(patientlyOn: pool, job: job, completion: completion)
+        loop.run(on: pool, job: job, completion: completion)
     }
 }

@@ -46,9 +46,9 @@ final class MetadataRecovery {
     }
 
     /// - Parameter begin: runs when the condition is found to hold, before anything is stored. A problem ends the recovery.
-    func run(isTrial: Bool, begin: @escaping () -> RecoveryProblem? = { nil }) {
+    func run(isDryRun: Bool, begin: @escaping () -> RecoveryProblem? = { nil }) {
         whenLost { [self] _ in
-            if isTrial { return completion(nil) }
+            if isDryRun { return completion(nil) }
             if let problem = begin() { completion(problem) } else { storeImage() }
         }
     }

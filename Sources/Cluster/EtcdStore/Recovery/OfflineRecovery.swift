@@ -40,7 +40,7 @@ public final class OfflineRecovery {
     /// - Parameter completion: gets the reason if the log is not recovered.
     public func store(_ plan: RecoveryPlan, completion: @escaping (RecoveryProblem?) -> Void) {
         MetadataRecovery(client, keys, plan.replacement, if: .endsWith(plan.etcdHead), completion: completion).run(
-            isTrial: false)
+            isDryRun: false)
     }
 
     private func awaitLeases(checksLeft: Int, _ completion: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void) {

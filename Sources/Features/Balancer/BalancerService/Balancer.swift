@@ -107,7 +107,7 @@ final class Balancer {
             let plan = BalancePlanner.plan(cluster, diskLimitPercent: settings.diskPercent)
             return Evaluation(image: image, settings: settings, cluster: cluster, plan: plan)
         }
-        loop.run(patientlyOn: view.context.pool, job: job, completion: completion)
+        loop.run(on: view.context.pool, job: job, completion: completion)
     }
 
     private func forgetOldMoves() {

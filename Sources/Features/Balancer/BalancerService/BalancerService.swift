@@ -54,7 +54,7 @@ package final class BalancerService: ShardService {
             hangingReadings += 1
             completion(nil)
         }
-        loop.run(patientlyOn: view.context.pool, job: view.context.readDirectorySpaces) { [self] spaces in
+        loop.run(on: view.context.pool, job: view.context.readDirectorySpaces) { [self] spaces in
             guard !hasTimedOut else {
                 hangingReadings -= 1
                 return

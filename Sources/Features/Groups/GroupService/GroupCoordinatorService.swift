@@ -80,7 +80,7 @@ package final class GroupCoordinatorService: ShardService {
     }
 
     private func run(_ job: AssignmentJob, for partition: Int32) {
-        loop.run(patientlyOn: view.context.assignors, job: { job.run() }) { [groups] in
+        loop.run(on: view.context.assignors, job: { job.run() }) { [groups] in
             groups.running[partition]?.send(.assigned($0))
         }
     }

@@ -228,12 +228,12 @@ final class MirrorFetcher {
             let batch = hosted.tiering.batch(at: end - 1)
             return loop.perform { [self] in handleLastBatch(batch, of: partition, logEndOffset: end) }
         }
-        hosted.consult(hosted.log.read(from: end - 1, maximumBytes: 1, upTo: end)) { [self] found in
+        hosted.runQuery(hosted.log.read(from: end - 1, maximumBytes: 1, upTo: end)) { [self] found in
             guard case .success(.bytes(let read)) = found else {
                 handleLastBatch(nil, of: partition, logEndOffset: end)
                 return
             }
-            loop.run(patientlyOn: environment.writer.pool) {
+            loop.run(on: environment.writer.pool) {
                 try? read.segment.file.withStoredBytes(at: read.position, count: read.count) { Array($0) }
             } completion: { [self] bytes in
                 handleLastBatch(bytes, of: partition, logEndOffset: end)

@@ -73,7 +73,7 @@ final class MirrorVerifier {
         let hosted = partition.hosted
         let start = max(verified, hosted.log.localStartOffset)
         let end = hosted.replica.highWatermark
-        hosted.consult(hosted.log.read(from: start, maximumBytes: Self.readBytes, upTo: end)) { [self] found in
+        hosted.runQuery(hosted.log.read(from: start, maximumBytes: Self.readBytes, upTo: end)) { [self] found in
             switch found {
             case .success(.bytes(let read)): compare(read, of: partition, completion: completion)
             case .success(.empty):
@@ -95,7 +95,7 @@ final class MirrorVerifier {
     /// Finds the offset at which a new leader begins to verify.
     private func findStartOfWindow(of partition: MirroredPartition, completion: @escaping (Bool) -> Void) {
         let hosted = partition.hosted
-        hosted.consult(hosted.log.offset(bytesBeforeEnd: Self.window)) { found in
+        hosted.runQuery(hosted.log.offset(bytesBeforeEnd: Self.window)) { found in
             guard case .success(let offset) = found else { return completion(false) }
             partition.progress.verified(upTo: min(offset, hosted.replica.highWatermark))
             completion(true)
@@ -103,7 +103,7 @@ final class MirrorVerifier {
     }
 
     private func compare(_ read: LogRead, of partition: MirroredPartition, completion: @escaping (Bool) -> Void) {
-        loop.run(patientlyOn: pool) {
+        loop.run(on: pool) {
             Result { try read.readBack() }
         } completion: { [self] result in
             // A broker that no longer leads may have truncated its log meanwhile, which must not be taken for damage.

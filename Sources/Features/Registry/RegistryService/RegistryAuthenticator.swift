@@ -16,7 +16,7 @@ struct RegistryCaller: Sendable {
     let isSecure: Bool
 }
 
-/// Logs the senders of requests in, gives the requests their rights, and audits them. Belongs to shard 0.
+/// Logs the senders of requests in, gives the requests their permissions, and audits them. Belongs to shard 0.
 final class RegistryAuthenticator {
     /// Runs something on shard 0, from any thread.
     typealias Post = @Sendable (@escaping @Sendable (AccessManager) -> Void) -> Void
@@ -84,7 +84,7 @@ final class RegistryAuthenticator {
 }
 
 /// The ACLs of one moment, as they apply to one request.
-struct CallerRights: RegistryRights {
+struct CallerPermissions: RegistryPermissions {
     private let authorizer: Authorizer
     private let requester: Requester
     private let isObserved: Bool

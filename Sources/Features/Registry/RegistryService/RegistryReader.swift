@@ -129,7 +129,7 @@ package final class RegistryReader {
             guard read.nextOffset < header.highWatermark else { return complete(read) }
             round.end = round.end ?? header.highWatermark
         }
-        loop.run(patientlyOn: view.pool) {
+        loop.run(on: view.pool) {
             Result {
                 var read = read
                 if isCorrupt {

@@ -98,7 +98,7 @@ package final class RegistryServer {
         }
     }
 
-    /// The broker that got a request decides on it, with the sender's rights. If it leads, this decision is stored. Otherwise the leader
+    /// The broker that got a request decides on it, with the sender's permissions. If it leads, this decision is stored. Otherwise the leader
     /// has to decide over its own image.
     private func decide(_ operation: RegistryOperation, _ callbacks: Callbacks, _ respond: @escaping Respond) {
         guard let replay = reader.replay else { preconditionFailure("a complete round leaves an image") }

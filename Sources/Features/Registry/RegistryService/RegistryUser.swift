@@ -22,7 +22,7 @@ extension RegistryServer {
         completion: @escaping (RegistryResponse) -> Void
     ) {
         var operation = operation
-        operation.rights = CallerRights(user.requester, user.client, access, post: post)
+        operation.permissions = CallerPermissions(user.requester, user.client, access, post: post)
         let changed = { [audit = access.audit] (change: String, isConfirmed: Bool) in
             guard audit.isComplete else { return }
             audit.write([.changed(change, request: "registry", [], isConfirmed: isConfirmed)], by: user.client)

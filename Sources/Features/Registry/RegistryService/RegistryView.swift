@@ -5,7 +5,7 @@ import MartletSchemaRegistry
 package struct RegistryView: Sendable {
     let image: RegistryImage
     let parser: SchemaParser
-    let rights: CallerRights?
+    let permissions: CallerPermissions?
     /// False if the registry cannot be read. It looks empty then.
     package let isAvailable: Bool
     /// Whether it has all that was committed before the view was requested.
@@ -26,7 +26,7 @@ package struct RegistryView: Sendable {
             guard operation.kind != .check || isCurrent else {
                 throw RegistryError(.unknownLeader, "The leader of the topic _schemas does not respond.")
             }
-            operation.rights = rights
+            operation.permissions = permissions
             return operation.decide(over: image, parser).response
         } catch {
             return RegistryResponse(error)

@@ -43,7 +43,7 @@ package struct RegistryWorkers: Sendable {
     package func run<Value: Sendable>(
         on loop: EventLoop, _ job: @escaping @Sendable () -> Value, completion: @escaping (Value) -> Void
     ) {
-        loop.run(patientlyOn: requests, job: job, completion: completion)
+        loop.run(on: requests, job: job, completion: completion)
     }
 
     func parse(
@@ -51,7 +51,7 @@ package struct RegistryWorkers: Sendable {
         completion: @escaping (Result<any ParsedSchema, SchemaError>) -> Void
     ) {
         loop.run(
-            patientlyOn: validation,
+            on: validation,
             job: { [parser] in Result { () throws(SchemaError) in try parser.parse(version, of: image) } },
             completion: completion)
     }

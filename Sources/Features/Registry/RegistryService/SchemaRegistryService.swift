@@ -81,10 +81,10 @@ package final class SchemaRegistryService: ShardService {
 
     /// Catches up with the leader for at most a second. Only for shard 0.
     package func view(for requester: Requester, _ client: AuditedClient, completion: @escaping (RegistryView) -> Void) {
-        let rights = CallerRights(requester, client, access, post: peers.map { $0.access }.sender(0))
+        let permissions = CallerPermissions(requester, client, access, post: peers.map { $0.access }.sender(0))
         let finish = { [parser = workers.parser] (image: RegistryImage?, isCurrent: Bool) in
             let view = RegistryView(
-                image: image ?? RegistryImage(), parser: parser, rights: rights, isAvailable: image != nil,
+                image: image ?? RegistryImage(), parser: parser, permissions: permissions, isAvailable: image != nil,
                 isCurrent: isCurrent)
             completion(view)
         }

@@ -104,7 +104,7 @@ struct AuditFile: AuditSink {
 
     func store(_ lines: [[UInt8]], completion: @escaping (String?) -> Void) {
         loop.run(
-            patientlyOn: pool,
+            on: pool,
             job: { [path, fileSystem] in
                 do {
                     let file = try fileSystem.open(path, .readWriteCreate)

@@ -65,7 +65,7 @@ package final class BatchWorkers {
             })
         entry.cancel = { awaited.finish(nil) }
         entry.start = { [self] in
-            loop.run(patientlyOn: pool, job: job) { [self] result in
+            loop.run(on: pool, job: job) { [self] result in
                 finishJob(of: user, time: result.time, quota: quota)
                 awaited.finish(result.value)
                 startJobs()

@@ -17,7 +17,7 @@ package final class Renewable<Value: Sendable>: Sendable {
 
     /// Makes the value again on `pool`. If that fails, the earlier one stays in use.
     package func renew(_ settings: TLSSettings, from loop: EventLoop, on pool: BlockingPool) {
-        loop.run(patientlyOn: pool, job: { [make] in Result { try make(settings) } }) { [self] result in
+        loop.run(on: pool, job: { [make] in Result { try make(settings) } }) { [self] result in
             switch result {
             case .success(let new): value.withLock { $0 = new }
             case .failure(let error):

@@ -38,9 +38,9 @@ package enum ControlMessage: Sendable {
     case producerIDs(reply: @Sendable (Range<Int64>?) -> Void)
     /// Move the metadata into the etcd with this address, or with nil into a log directory of this broker. The reply
     /// has the reason if it is not there.
-    case move(to: String?, isTrial: Bool, reply: @Sendable (ControllerError?) -> Void)
+    case move(to: String?, isDryRun: Bool, reply: @Sendable (ControllerError?) -> Void)
     /// Store this broker's metadata in an etcd that has lost it. The reply has the reason if that is not done.
-    case recover(isTrial: Bool, reply: @Sendable (ControllerError?) -> Void)
+    case recover(isDryRun: Bool, reply: @Sendable (ControllerError?) -> Void)
     /// A shard has applied the metadata update with this number, and has opened its partitions.
     case applied(update: UInt64)
     /// Reply with the metrics, in Prometheus' text format.

@@ -76,14 +76,14 @@ package final class ControllerChannel {
     /// `completion` gets the reason if that fails.
     ///
     /// - Parameter store: the address of the etcd that gets the metadata; nil for the broker's own disk.
-    package func moveMetadata(to store: String?, isTrial: Bool, completion: @escaping (ControllerError?) -> Void) {
-        control?.post(.move(to: store, isTrial: isTrial, reply: loop.expect(completion)))
+    package func moveMetadata(to store: String?, isDryRun: Bool, completion: @escaping (ControllerError?) -> Void) {
+        control?.post(.move(to: store, isDryRun: isDryRun, reply: loop.expect(completion)))
     }
 
     /// Restores this broker's metadata to an etcd that has lost it. `completion` receives the reason if that is not
     /// done.
-    package func recoverMetadata(isTrial: Bool, completion: @escaping (ControllerError?) -> Void) {
-        control?.post(.recover(isTrial: isTrial, reply: loop.expect(completion)))
+    package func recoverMetadata(isDryRun: Bool, completion: @escaping (ControllerError?) -> Void) {
+        control?.post(.recover(isDryRun: isDryRun, reply: loop.expect(completion)))
     }
 
     // MARK: Topics that are created on demand

@@ -223,7 +223,7 @@ import MartletRuntime
         guard phase == .loading else { return }
         let end = hosted.log.writtenOffset
         let read = hosted.log.read(from: offset, maximumBytes: LoadedRecords<Machine.Record>.windowBytes, upTo: end)
-        hosted.consult(read) { [weak self] outcome in
+        hosted.runQuery(read) { [weak self] outcome in
             guard let self, phase == .loading else { return }
             switch outcome {
             case .success(.bytes(let read)): decode(read)
@@ -247,7 +247,7 @@ import MartletRuntime
     }
 
     private func decode(_ read: LogRead) {
-        writer.loop.run(patientlyOn: writer.pool, job: { LoadedRecords<Machine.Record>(read) }) { [weak self] loaded in
+        writer.loop.run(on: writer.pool, job: { LoadedRecords<Machine.Record>(read) }) { [weak self] loaded in
             guard let self, phase == .loading else { return }
             if let problem = loaded.problem {
                 writer.log.error(

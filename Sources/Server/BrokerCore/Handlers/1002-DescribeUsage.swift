@@ -96,7 +96,7 @@ enum DescribeUsageHandler {
         let host = context.shard.partitions
         let broker = context.view.context
         let paths = broker.directoryPaths
-        context.shard.loop.run(patientlyOn: broker.pool, job: broker.readDirectorySpaces) { spaces in
+        context.shard.loop.run(on: broker.pool, job: broker.readDirectorySpaces) { spaces in
             var response = response
             response.disks = paths.indices.map { index in
                 let size = reports.reduce(0) { $0 + $1.directoryBytes[index] }

@@ -30,7 +30,7 @@ enum DescribeLogDirsHandler {
         host.peers.callAll {
             $0.storedPartitions(wanted)
         } completion: { partitionsByShard in
-            loop.run(patientlyOn: broker.pool, job: broker.readDirectorySpaces) { spaces in
+            loop.run(on: broker.pool, job: broker.readDirectorySpaces) { spaces in
                 respond(response(partitionsByShard, spaces: spaces, host: host))
             }
         }

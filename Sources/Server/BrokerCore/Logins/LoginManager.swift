@@ -119,7 +119,7 @@ package final class LoginManager {
     private func run(_ job: Job, with keys: JSONWebKeySet, completion: @escaping (Progress) -> Void) {
         let authority = authority(job.realm, keys: keys)
         do {
-            try loop.run(on: view.context.logins, job: { job.run(authority) }, completion: completion)
+            try loop.runOrRefuse(on: view.context.logins, job: { job.run(authority) }, completion: completion)
         } catch {
             completion(nil)
         }

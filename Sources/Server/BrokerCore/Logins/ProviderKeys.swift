@@ -110,7 +110,7 @@ final class ProviderKeys {
     }
 
     private func parse(_ text: @escaping @Sendable () throws -> [UInt8]) {
-        loop.run(patientlyOn: context.pool, job: { Result { try JSONWebKeySet(text()) } }, completion: finish)
+        loop.run(on: context.pool, job: { Result { try JSONWebKeySet(text()) } }, completion: finish)
     }
 
     private func finish(_ outcome: Result<JSONWebKeySet, any Error>) {

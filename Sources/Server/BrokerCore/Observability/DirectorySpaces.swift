@@ -29,7 +29,7 @@ final class DirectorySpaces {
     /// Starts the repeated reading.
     func start() {
         do {
-            try loop.run(on: context.pool, job: context.readDirectorySpaces) { [unowned self] spaces in
+            try loop.runOrRefuse(on: context.pool, job: context.readDirectorySpaces) { [unowned self] spaces in
                 last = (loop.now, spaces)
                 startLater()
             }

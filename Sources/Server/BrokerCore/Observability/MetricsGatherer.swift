@@ -111,7 +111,7 @@ package final class MetricsGatherer {
             startSeconds: Double(status.startDuration.nanoseconds) / 1e9,
             build: context.build, directories: context.directoryPaths, spaces: spaces.current)
         do {
-            try loop.run(
+            try loop.runOrRefuse(
                 on: context.pool,
                 job: {
                     let text = report.exposition(ProcessStatistics.current())

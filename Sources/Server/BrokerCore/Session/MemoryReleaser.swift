@@ -41,7 +41,7 @@ final class MemoryReleaser {
     private func releaseIfGrown() {
         guard !isMeasuring else { return }
         isMeasuring = true
-        loop.run(patientlyOn: pool, job: { FreedMemory.hasGrown(by: MemoryReleaser.slack) }) { [self] hasGrown in
+        loop.run(on: pool, job: { FreedMemory.hasGrown(by: MemoryReleaser.slack) }) { [self] hasGrown in
             isMeasuring = false
             guard hasGrown else { return }
             loop.releaseInputBuffers()
@@ -58,7 +58,7 @@ final class MemoryReleaser {
     private func trimAllHeaps() {
         guard !isTrimming else { return }
         isTrimming = true
-        loop.run(patientlyOn: pool, job: { FreedMemory.release(above: MemoryReleaser.slack) }) {
+        loop.run(on: pool, job: { FreedMemory.release(above: MemoryReleaser.slack) }) {
             self.isTrimming = false
         }
     }

@@ -39,7 +39,7 @@ package final class TLSRenewal {
         let settings = view.liveSettings
         let earlier = loop.now - since < TLSRenewal.longestUse ? current : nil
         loop.run(
-            patientlyOn: view.pool,
+            on: view.pool,
             job: { [current] () -> (ListenerTLS, TLSError?) in
                 do throws(TLSError) {
                     return (try ListenerTLS(listener, settings: settings.inForce, earlier: earlier), nil)

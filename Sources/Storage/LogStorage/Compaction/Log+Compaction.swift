@@ -49,7 +49,7 @@ extension Log {
         let (oldest, overflow) = now.subtractingReportingOverflow(configuration.maxCompactionLagMs)
         if overflow { return .ready(need) }
         let found = need
-        return consult { (segments, mode) throws(ReadFailure) in
+        return beginQuery { (segments, mode) throws(ReadFailure) in
             var need = found
             let first = try segments.earliestTimestamp(from: need.firstDirtyOffset, mode)
             need.isOverdue = first.map { $0 < oldest } ?? false

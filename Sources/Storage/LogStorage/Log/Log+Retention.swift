@@ -127,7 +127,7 @@ extension Log {
         guard configuration.cleanupPolicy.contains(.delete), configuration.retentionMs >= 0 else { return .ready(()) }
         let (limit, overflow) = now.subtractingReportingOverflow(configuration.retentionMs)
         if overflow { return .ready(()) }
-        return consult { (segments, mode) throws(ReadFailure) in try segments.confirmTimes(before: limit, mode) }
+        return beginQuery { (segments, mode) throws(ReadFailure) in try segments.confirmTimes(before: limit, mode) }
     }
 
     /// Whether `enforceRetention` has to wait for the end of a sync, a compaction or a truncation.

@@ -164,7 +164,7 @@ extension Log {
 
     /// An offset from which on the log has at least so many bytes; its start if it is smaller.
     public func offset(bytesBeforeEnd bytes: Int64) -> LogQueryResult<Int64> {
-        consult { [localStartOffset] (set, mode) throws(ReadFailure) in
+        beginQuery { [localStartOffset] (set, mode) throws(ReadFailure) in
             var missing = bytes
             for index in set.segments.indices.reversed() {
                 let position = set.segments[index].writtenSize - missing
@@ -202,7 +202,7 @@ extension Log {
     /// Completes a query with the result of its job. Returns a new job if the log was cut meanwhile. During a
     /// truncation it always does, so the caller should wait until that has ended.
     public func finish<Value>(_ result: LogJobResult<Value>) -> LogQueryResult<Value> {
-        guard result.job.generation == generation else { return consult(result.job.query) }
+        guard result.job.generation == generation else { return beginQuery(result.job.query) }
         segments.absorb(result.segments)
         switch result.outcome {
         case .success(let value): return .ready(value)
@@ -210,7 +210,7 @@ extension Log {
         }
     }
 
-    func consult<Value>(_ query: @escaping LogJob<Value>.Query) -> LogQueryResult<Value> {
+    func beginQuery<Value>(_ query: @escaping LogJob<Value>.Query) -> LogQueryResult<Value> {
         includingBuffer {
             do throws(ReadFailure) {
                 if isTruncating { throw .needsDisk }

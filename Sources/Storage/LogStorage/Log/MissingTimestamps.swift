@@ -23,7 +23,7 @@ extension Log {
     public func firstOffset(notOlderThan timestamp: Int64) -> LogQueryResult<TimestampedOffset?> {
         let start = localStartOffset
         let epochs = epochs
-        return consult { (segments, mode) throws(ReadFailure) in
+        return beginQuery { (segments, mode) throws(ReadFailure) in
             let found = try segments.first(atOrAfter: timestamp, from: start, epochs, mode)
             let earlier = start..<max(found?.offset ?? .max, start)
             let offset = try segments.firstOffsetWithoutTimestamp(in: earlier, writtenSince: timestamp, mode)

@@ -21,7 +21,7 @@ extension Log {
     public func offset(forTimestamp timestamp: Int64) -> LogQueryResult<TimestampedOffset?> {
         let start = localStartOffset
         let epochs = epochs
-        return consult { (segments, mode) throws(ReadFailure) in
+        return beginQuery { (segments, mode) throws(ReadFailure) in
             try segments.first(atOrAfter: timestamp, from: start, epochs, mode)
         }
     }
@@ -30,7 +30,7 @@ extension Log {
     public func maxTimestampOffset() -> LogQueryResult<TimestampedOffset?> {
         let start = localStartOffset
         let epochs = epochs
-        return consult { (segments, mode) throws(ReadFailure) in
+        return beginQuery { (segments, mode) throws(ReadFailure) in
             guard let largest = try segments.maxTimestamp(from: start, mode) else { return nil }
             return try segments.first(atOrAfter: largest, from: start, epochs, mode)
         }
@@ -41,7 +41,7 @@ extension Log {
     public func timestamp(ofFirstFrom offset: Int64) -> LogQueryResult<Int64?> {
         let start = max(offset, localStartOffset)
         let stable = producers.firstUnstableOffset ?? .max
-        return consult { (segments, mode) throws(ReadFailure) in
+        return beginQuery { (segments, mode) throws(ReadFailure) in
             guard let found = try segments.firstUnabortedRecord(from: start, mode) else { return nil }
             return found.timestamp >= 0 && found.batch.baseOffset < stable ? found.timestamp : nil
         }

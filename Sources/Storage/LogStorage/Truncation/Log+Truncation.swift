@@ -14,7 +14,7 @@ extension Log {
 
     /// Finds the place at which the log has to be cut so that no record from `offset` on remains.
     public func cut(before offset: Int64) -> LogQueryResult<LogCut> {
-        consult { (segments, mode) throws(ReadFailure) in try segments.cut(before: offset, mode) }
+        beginQuery { (segments, mode) throws(ReadFailure) in try segments.cut(before: offset, mode) }
     }
 
     /// Cuts the log, which must be idle. Its offsets change at once, and the returned value then changes the files;

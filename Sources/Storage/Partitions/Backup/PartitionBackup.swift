@@ -35,7 +35,7 @@ public struct PartitionBackup {
         _ offsets: Range<Int64>, maximumBytes: Int, completion: @escaping (Result<[UInt8], ReadFailure>) -> Void
     ) {
         resources.disk.descriptors.touch(log)
-        hosted.consult(log.readForBackup(offsets, maximumBytes: maximumBytes)) { result in
+        hosted.runQuery(log.readForBackup(offsets, maximumBytes: maximumBytes)) { result in
             switch result {
             case .success(.batches(let reads)):
                 let expectedOffset = log.isCompacted ? nil : offsets.lowerBound

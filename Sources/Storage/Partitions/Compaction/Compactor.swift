@@ -88,7 +88,7 @@ final class Compactor {
                 if need.isDue, need.dirtyRatio > found?.ratio ?? -1 { found = (hosted, need.dirtyRatio) }
             case .needsDisk:
                 // The next look finds in memory what this one brings in.
-                hosted.consult(need) { _ in }
+                hosted.runQuery(need) { _ in }
             case .failed(let error):
                 resources.log.warning(
                     "a log could not be examined for compaction",
@@ -110,7 +110,7 @@ final class Compactor {
             bytesPerSecond: settings.bytesPerSecond.map { $0 / Double(settings.threads) })
         let directory = hosted.directory
         do {
-            try resources.loop.run(
+            try resources.loop.runOrRefuse(
                 on: resources.environment.compaction.pool,
                 job: { () -> Result<CompactionResult, CompactionError> in
                     do throws(CompactionError) {

@@ -162,7 +162,7 @@ final class LogDirectoryWorker {
     private func removeNext() {
         guard !isRemoving, let removal = removals.popFirst() else { return }
         isRemoving = true
-        loop.run(patientlyOn: pool, job: removal) { [unowned self] error in
+        loop.run(on: pool, job: removal) { [unowned self] error in
             if let error {
                 Logger(label: "log").warning("deleted files could not be removed", metadata: ["error": "\(error)"])
             }

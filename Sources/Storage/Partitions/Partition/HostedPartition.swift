@@ -67,14 +67,15 @@ public final class HostedPartition {
     }
 
     /// Runs a query of the log to completion, on the blocking pool if it needs the disk.
-    public func consult<Value>(_ query: LogQueryResult<Value>, completion: @escaping (Result<Value, FileError>) -> Void)
-    {
+    public func runQuery<Value>(
+        _ query: LogQueryResult<Value>, completion: @escaping (Result<Value, FileError>) -> Void
+    ) {
         switch query {
         case .ready(let value): completion(.success(value))
         case .failed(let error): completion(.failure(error))
         case .needsDisk(let job):
             resources.runOnPool({ job.run() }) { [self] result in
-                let resume = { [self] in consult(log.finish(result), completion: completion) }
+                let resume = { [self] in runQuery(log.finish(result), completion: completion) }
                 if log.isTruncating { status.postponedQueries.append(resume) } else { resume() }
             }
         }

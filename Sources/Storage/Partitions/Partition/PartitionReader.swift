@@ -179,7 +179,7 @@ public struct PartitionReader {
 
     fileprivate func finish(_ query: LogQueryResult<LogReadOutcome>, completion: @escaping (FetchedPartition) -> Void) {
         if case .ready(.bytes(let read)) = query { return load(read, completion: completion) }
-        hosted.consult(query) { result in
+        hosted.runQuery(query) { result in
             switch result {
             case .success(.bytes(let read)) where !isCached(read): load(read, completion: completion)
             case .success(let outcome): completion(fetched(outcome))

@@ -27,7 +27,7 @@ public struct PartitionRepair {
     /// Reads the segment that begins at `offset`, so that the log learns which of its records are damaged.
     func examine(from offset: Int64) {
         let log = hosted.log
-        hosted.consult(log.read(from: max(offset, log.localStartOffset), maximumBytes: .max >> 1, upTo: .max)) { _ in
+        hosted.runQuery(log.read(from: max(offset, log.localStartOffset), maximumBytes: .max >> 1, upTo: .max)) { _ in
             if let offsets = log.corruptOffsets.first { _ = report(offsets) }
         }
     }

@@ -54,7 +54,7 @@ final class PartitionResources {
 
     /// Runs `job` on the blocking pool and `completion` here with its result.
     func runOnPool<Result: Sendable>(_ job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void) {
-        loop.run(patientlyOn: environment.pool, job: job, completion: completion)
+        loop.run(on: environment.pool, job: job, completion: completion)
     }
 
     private static let log = Logger(label: "log")

@@ -33,7 +33,7 @@ public struct PartitionRetention {
     func enforce(_ scope: RetentionScope = .all) {
         if log.postponesRetention { return hosted.beginning.postpone(scope) }
         guard scope == .all else { return deleteSegments(scope) }
-        hosted.consult(log.confirmTimes(now: resources.loop.expiryClockMs)) { _ in deleteSegments(scope) }
+        hosted.runQuery(log.confirmTimes(now: resources.loop.expiryClockMs)) { _ in deleteSegments(scope) }
     }
 
     /// A sync, a compaction or a truncation of the log has ended.

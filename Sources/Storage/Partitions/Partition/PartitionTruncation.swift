@@ -79,7 +79,7 @@ final class PartitionTruncation {
     }
 
     private func findCut(before offset: Int64) {
-        hosted.consult(log.cut(before: offset)) { [self] found in
+        hosted.runQuery(log.cut(before: offset)) { [self] found in
             switch found {
             case .failure(let error):
                 resources.disk.fail(hosted, with: error)

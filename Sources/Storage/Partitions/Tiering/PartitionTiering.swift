@@ -175,7 +175,7 @@ extension PartitionTiering {
     public func findTimestamp(from offset: Int64, completion: @escaping (Result<Int64?, SearchFailure>) -> Void) {
         let start = max(offset, log.logStartOffset)
         guard start < log.localStartOffset, let remoteLogs = resources.remoteLogs else {
-            return hosted.consult(log.timestamp(ofFirstFrom: offset)) {
+            return hosted.runQuery(log.timestamp(ofFirstFrom: offset)) {
                 completion($0.mapError { _ in SearchFailure() })
             }
         }
@@ -186,7 +186,7 @@ extension PartitionTiering {
         _ query: LogQueryResult<TimestampedOffset?>, failed: @escaping SearchCompletion,
         then next: @escaping (TimestampedOffset?) -> Void
     ) {
-        hosted.consult(query) { result in
+        hosted.runQuery(query) { result in
             guard case .success(let found) = result else { return failed(.failure(SearchFailure())) }
             next(found)
         }

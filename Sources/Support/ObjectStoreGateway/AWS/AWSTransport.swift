@@ -40,6 +40,6 @@ struct AWSTransport {
 
     /// Runs a job on the pool, and then `completion` on the event loop.
     func runBlocking<Value: Sendable>(_ job: @escaping @Sendable () -> Value, completion: @escaping (Value) -> Void) {
-        eventLoop.run(patientlyOn: pool, job: job, completion: completion)
+        eventLoop.run(on: pool, job: job, completion: completion)
     }
 }

@@ -50,7 +50,7 @@ public final class DirectoryStore: ObjectStore {
     ) {
         let bucket = bucket
         eventLoop.run(
-            patientlyOn: pool, job: { Result { () throws(ObjectStoreError) in try operation(bucket) } },
+            on: pool, job: { Result { () throws(ObjectStoreError) in try operation(bucket) } },
             completion: completion)
     }
 }

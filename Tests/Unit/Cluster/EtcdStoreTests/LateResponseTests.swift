@@ -62,11 +62,11 @@ import Testing
         direct.run(EtcdTransaction([.delete(.under("/martlet/"))])) { _ in }
 
         var outcomes: [RecoveryProblem?] = []
-        log.recover(from: follower.image, clusterID: "c", isTrial: false) { outcomes.append($0) }
+        log.recover(from: follower.image, clusterID: "c", isDryRun: false) { outcomes.append($0) }
         for _ in 0..<earlier { client.responses.removeFirst()() }
         late()
         client.respondToAll()
-        if earlier == 0 { log.recover(from: follower.image, clusterID: "c", isTrial: false) { outcomes.append($0) } }
+        if earlier == 0 { log.recover(from: follower.image, clusterID: "c", isDryRun: false) { outcomes.append($0) } }
         for _ in 0..<3 {
             client.respondToAll()
             client.fireTimers()

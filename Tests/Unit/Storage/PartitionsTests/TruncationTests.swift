@@ -81,7 +81,7 @@ import Testing
             hosted.follower.restart(at: 7) { _ in }
             #expect(hosted.log.isTruncating)
             let question = hosted.log.offset(forTimestamp: 0)
-            hosted.consult(question) { _ in reply(hosted.log.isTruncating ? -1 : hosted.log.logEndOffset) }
+            hosted.runQuery(question) { _ in reply(hosted.log.isTruncating ? -1 : hosted.log.logEndOffset) }
         }
         #expect(found == 7)
     }

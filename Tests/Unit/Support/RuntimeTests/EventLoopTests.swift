@@ -118,7 +118,7 @@ import Testing
         try EventLoop.run { eventLoop in
             for number in 0..<200 {
                 do {
-                    try eventLoop.run(on: pool, job: { number * number }) { result in
+                    try eventLoop.runOrRefuse(on: pool, job: { number * number }) { result in
                         results.append(result)
                         if results.count == 200 { eventLoop.stop() }
                     }

@@ -45,7 +45,9 @@ import Testing
                             connection.withOutput { $0.write(bytes) }
                             connection.sendFile(MemoryFile(bytes), descriptor: -1, position: 0, count: bytes.count)
                             connection.send(Buffer(bytes).all)
-                            try? connection.eventLoop.run(on: pool, job: { bytes.count }) { notes.add("job \($0)") }
+                            try? connection.eventLoop.runOrRefuse(on: pool, job: { bytes.count }) {
+                                notes.add("job \($0)")
+                            }
                             return .consumed
                         }
                         return handler

@@ -36,7 +36,7 @@ enum ConsumerGroupHeartbeatHandler {
         }
         guard let pattern = body.subscribedTopicRegex, !pattern.isEmpty else { return callCoordinator() }
         context.shard.loop.run(
-            patientlyOn: context.view.context.searches,
+            on: context.view.context.searches,
             job: { [topics = context.image.topics] in isCheap(pattern, over: topics) }
         ) { isCheap in
             if isCheap { return callCoordinator() }

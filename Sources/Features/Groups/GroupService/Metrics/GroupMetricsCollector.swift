@@ -42,7 +42,7 @@ final class GroupMetricsCollector {
         guard reports.contains(where: { !$0.groups.isEmpty }) else { return finish(reports, [], completion) }
         let times = recordTimes
         do {
-            try loop.run(
+            try loop.runOrRefuse(
                 on: pool, job: { Plan(reports, times) },
                 completion: { [self] in lookUp($0, reports, until: deadline, completion) })
         } catch {

@@ -8,7 +8,7 @@ import MartletSchemaRegistry
 /// ForwardSchema, version 0: Martlet's own API by which a broker forwards a request of the registry to the leader of `_schemas-0`.
 enum ForwardSchemaHandler {
     static func handle(_ context: RequestContext, _ schemas: SchemaRegistryService) throws {
-        // The right is checked first, because decoding may take forty times the memory of the request.
+        // The permission is checked first, because decoding may take forty times the memory of the request.
         guard context.may(.clusterAction, on: .cluster) else {
             return context.session.close("only brokers forward requests")
         }

@@ -18,7 +18,7 @@ struct RegistryCall {
     let context: Name
     let image: RegistryImage
     let parser: SchemaParser
-    let rights: (any RegistryRights)?
+    let permissions: (any RegistryPermissions)?
 
     // MARK: The request
 

@@ -21,14 +21,15 @@ public struct RegistryOperation: Sendable {
         let method: String
         let pattern: [String]
         let kind: Kind
-        let right: RouteRight
+        let permission: RoutePermission
         let handle: Handler
 
-        init(_ method: String, _ path: String, _ kind: Kind, _ right: RouteRight, _ handle: @escaping Handler) {
+        init(_ method: String, _ path: String, _ kind: Kind, _ permission: RoutePermission, _ handle: @escaping Handler)
+        {
             self.method = method
             pattern = path.split(separator: "/").map(String.init)
             self.kind = kind
-            self.right = right
+            self.permission = permission
             self.handle = handle
         }
 
@@ -89,7 +90,7 @@ public struct RegistryOperation: Sendable {
 
     public let request: RegistryRequest
     /// nil if everything is allowed.
-    public var rights: (any RegistryRights)?
+    public var permissions: (any RegistryPermissions)?
     private let route: Route
     private let arguments: [String]
     private var context = SubjectName.defaultContext
@@ -126,8 +127,9 @@ public struct RegistryOperation: Sendable {
     public func decide(over image: RegistryImage, _ parser: SchemaParser) -> RegistryDecision {
         do {
             let call = RegistryCall(
-                request: request, arguments: arguments, context: context, image: image, parser: parser, rights: rights)
-            try call.require(route.right)
+                request: request, arguments: arguments, context: context, image: image, parser: parser,
+                permissions: permissions)
+            try call.require(route.permission)
             return try route.handle(call)
         } catch {
             guard let error = error as? RegistryError else { preconditionFailure("handlers throw only RegistryError") }

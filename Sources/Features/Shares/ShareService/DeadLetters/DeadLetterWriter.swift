@@ -159,7 +159,7 @@ private struct DeadLetterAttempt {
             segmentBytes: entry.configuration.segmentBytes, requestBytes: environment.settings.maximumRequestBytes)
         let timestamp = environment.loop.wallClockMs
         environment.loop.run(
-            patientlyOn: environment.writer.pool,
+            on: environment.writer.pool,
             job: { [letters] in letters.batch(from: originals, below: end, limits: limits, timestamp: timestamp) }
         ) { batch in
             send(batch, to: destination)

@@ -121,7 +121,7 @@ extension SharePartition {
 
     private func decode(_ read: Batches, at offsets: Range<Int64>, completion: @escaping (ScanOutcome) -> Void) {
         environment.loop.run(
-            patientlyOn: environment.writer.pool,
+            on: environment.writer.pool,
             job: { read.bytes.withUnsafeBytes { LogScan(of: offsets, in: $0, skipping: read.aborted) } }
         ) { scan in
             completion(scan.map(ScanOutcome.scanned) ?? .failed(.corruptMessage))

@@ -29,7 +29,7 @@ enum ListTransactionsHandler {
             }
             // Matching and sorting a hundred thousand ids takes too long for a shard.
             loop.run(
-                patientlyOn: pool,
+                on: pool,
                 job: {
                     let visible = rows.filter { isVisible($0.transactionalId) }
                     return response(visible, filter: filter, pattern: pattern)

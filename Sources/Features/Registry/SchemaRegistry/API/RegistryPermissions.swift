@@ -22,7 +22,7 @@ public enum RegistryResource: Sendable {
 }
 
 /// What the sender of a request may do. Asked on any thread.
-public protocol RegistryRights: Sendable {
+public protocol RegistryPermissions: Sendable {
     /// For what a request names. The request fails if the response is no.
     func may(_ action: RegistryAction, on resource: RegistryResource) -> Bool
     /// Whether it may be read, for what is left out of a response otherwise.
@@ -30,7 +30,7 @@ public protocol RegistryRights: Sendable {
 }
 
 /// What is checked before the handler of a route runs.
-enum RouteRight: Sendable {
+enum RoutePermission: Sendable {
     /// Nothing: the handler leaves out what may not be seen.
     case filtered
     /// The subject of the path, and the one that it is an alias of.
@@ -41,13 +41,13 @@ enum RouteRight: Sendable {
 }
 
 extension RegistryCall {
-    func sees(_ subject: SubjectName) -> Bool { rights?.sees(RegistryResource(subject)) ?? true }
+    func sees(_ subject: SubjectName) -> Bool { permissions?.sees(RegistryResource(subject)) ?? true }
 
     /// Any version with this id that may be read.
     func visibleVersion(with id: SchemaID) -> SchemaVersion? { image.uses[id]?.first { sees($0.key.subject) }?.value }
 
-    func require(_ right: RouteRight) throws(RegistryError) {
-        switch right {
+    func require(_ permission: RoutePermission) throws(RegistryError) {
+        switch permission {
         case .filtered: break
         case .scope(let action): try require(action, scope)
         case .cluster: try require(.configure, .allContexts)
@@ -58,14 +58,14 @@ extension RegistryCall {
     }
 
     func require(_ action: RegistryAction, _ subject: SubjectName) throws(RegistryError) {
-        guard rights?.may(action, on: RegistryResource(subject)) == false else { return }
+        guard permissions?.may(action, on: RegistryResource(subject)) == false else { return }
         let name = subject.isContext ? "the registry as a whole" : "the subject '\(subject)'"
         throw RegistryError(.forbidden, "The user is not allowed to \(action.rawValue) \(name).")
     }
 
     /// Resolved texts and the messages of a parser show what a schema refers to, directly or not.
     func requireReadableReferences(of content: SchemaContent, in context: Name) throws(RegistryError) {
-        guard rights != nil else { return }
+        guard permissions != nil else { return }
         var subjects: [SubjectName] = []
         _ = try? content.dependencies(in: context) { subject, version in
             subjects.append(subject)
