@@ -47,8 +47,8 @@ public struct AclsImage: Sendable, Equatable {
         guard contains(rule) == record.isRemoval else { return }
         var own = byPrincipal[rule.principal] ?? [:]
         var list = own[rule.pattern] ?? []
-        let place = list.partitionPoint { $0 >= rule }
-        if record.isRemoval { list.remove(at: place) } else { list.insert(rule, at: place) }
+        let index = list.partitionPoint { $0 >= rule }
+        if record.isRemoval { list.remove(at: index) } else { list.insert(rule, at: index) }
         own[rule.pattern] = list.isEmpty ? nil : list
         byPrincipal[rule.principal] = own.isEmpty ? nil : own
         func adjust(_ number: inout Int?) { number = number == -change ? nil : (number ?? 0) + change }

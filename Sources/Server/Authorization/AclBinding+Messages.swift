@@ -53,8 +53,8 @@ extension DescribeAclsResponse {
     ///   - mirrors: if it is given, mirrored rules are described with their origins.
     public init(_ rules: [AclBinding], origins mirrors: MirrorsImage? = nil) {
         self.init()
-        for (place, rule) in rules.enumerated() {
-            if place == 0 || rules[place - 1].pattern != rule.pattern {
+        for (index, rule) in rules.enumerated() {
+            if index == 0 || rules[index - 1].pattern != rule.pattern {
                 var resource = DescribeAclsResource()
                 (resource.resourceType, resource.resourceName, resource.patternType) = rule.pattern.fields
                 resources.append(resource)

@@ -138,14 +138,14 @@ public final class Coordinator<Machine: CoordinatorMachine> {
         var decision = Decision(version: decided.next, effects.transaction)
         var separations = effects.separations.makeIterator()
         var end = separations.next() ?? effects.records.count
-        for (place, record) in effects.records.enumerated() {
+        for (index, record) in effects.records.enumerated() {
             guard let size = keep(record, limits), decision.byteCount + size <= limits.decision else {
                 records.removeLast(records.count - recordCount)
                 while untaken.count > decisionCount { _ = untaken.popLast() }
                 return false
             }
             decision.add(recordCount: 1, byteCount: size)
-            guard place + 1 == end else { continue }
+            guard index + 1 == end else { continue }
             untaken.append(decision)
             decision = Decision(version: decision.version.next, effects.transaction)
             end = separations.next() ?? effects.records.count

@@ -63,7 +63,7 @@ public struct LeaderRole: Sendable {
     /// follower, and that other replicas have: what these have from there on is not what the leader will append.
     mutating func revert(to endOffset: Int64) {
         startOffset = min(startOffset, endOffset)
-        for place in followers.indices { followers[place].revert(to: endOffset) }
+        for index in followers.indices { followers[index].revert(to: endOffset) }
     }
 
     // MARK: The high watermark
@@ -103,8 +103,8 @@ public struct LeaderRole: Sendable {
     mutating func fetched(
         _ node: NodeID, _ epoch: BrokerEpoch, from offset: Int64, logStartOffset: Int64, logEndOffset: Int64, now: Int64
     ) {
-        guard let place = followers.firstIndex(where: { $0.node == node }) else { return }
-        followers[place].fetched(
+        guard let index = followers.firstIndex(where: { $0.node == node }) else { return }
+        followers[index].fetched(
             from: offset, logStartOffset: logStartOffset, epoch, logEndOffset: logEndOffset, now: now)
     }
 
@@ -152,7 +152,7 @@ public struct LeaderRole: Sendable {
     /// 2. A record arrives, and the check for lag comes before the followers' next fetch.
     /// 3. They seem to have lagged for an hour, and are removed from the in-sync replicas.
     mutating func resumeAfterIdle(now: Int64) {
-        for place in followers.indices { followers[place].caughtUpAt = now }
+        for index in followers.indices { followers[index].caughtUpAt = now }
     }
 
     // MARK: Proposals
@@ -170,9 +170,9 @@ public struct LeaderRole: Sendable {
         var wanted: [(node: NodeID, epoch: BrokerEpoch)] = [(node, .unknown)]
         // A proposal with an unknown outcome is followed by another one, which settles it.
         var hasChanged = !joining.isEmpty
-        for place in followers.indices {
-            followers[place].look(logEndOffset: logEndOffset, now: now)
-            let follower = followers[place]
+        for index in followers.indices {
+            followers[index].look(logEndOffset: logEndOffset, now: now)
+            let follower = followers[index]
             if inSyncReplicas.contains(follower.node) {
                 if now - follower.caughtUpAt <= maximumLag {
                     wanted.append((follower.node, follower.brokerEpoch))

@@ -24,13 +24,13 @@ public struct PartitionSubscribers {
 
     /// Does nothing if the subscriber is not in this list.
     public mutating func remove(_ subscriber: any PartitionSubscriber) {
-        let place = subscriber.subscriberIndex
-        guard members.indices.contains(place), members[place] === subscriber, let last = members.popLast() else {
+        let index = subscriber.subscriberIndex
+        guard members.indices.contains(index), members[index] === subscriber, let last = members.popLast() else {
             return
         }
         guard last !== subscriber else { return }
-        members[place] = last
-        last.subscriberIndex = place
+        members[index] = last
+        last.subscriberIndex = index
     }
 
     public mutating func removeAll() { members.removeAll() }

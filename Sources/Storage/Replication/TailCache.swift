@@ -66,9 +66,9 @@ public final class TailCache {
             if writesLeft > 0 { writesLeft -= 1 }
             guard writesLeft > 0, let buffers else { return clear() }
             if let last = groups.last, last.offsets.upperBound != offsets.lowerBound { clear() }
-            for place in buffers.indices {
-                let end = place + 1 < buffers.count ? TailGroup.start(of: buffers[place + 1]) : offsets.upperBound
-                let group = TailGroup(buffer: buffers[place], end: end)
+            for index in buffers.indices {
+                let end = index + 1 < buffers.count ? TailGroup.start(of: buffers[index + 1]) : offsets.upperBound
+                let group = TailGroup(buffer: buffers[index], end: end)
                 groups.append(group)
                 cache.kept(group, by: self)
             }

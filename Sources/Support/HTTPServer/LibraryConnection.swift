@@ -27,10 +27,10 @@ struct LibraryConnection: Sendable, Hashable {
     /// The header lines of the request that is being read.
     var headers: HTTPHeaders {
         var headers = HTTPHeaders()
-        withUnsafeMutablePointer(to: &headers) { place in
-            martlet_http_headers(pointer, place) { place, name, value in
-                guard let place, let name, let value else { return }
-                place.assumingMemoryBound(to: HTTPHeaders.self).pointee.add(
+        withUnsafeMutablePointer(to: &headers) { context in
+            martlet_http_headers(pointer, context) { context, name, value in
+                guard let context, let name, let value else { return }
+                context.assumingMemoryBound(to: HTTPHeaders.self).pointee.add(
                     String(cString: name), String(cString: value))
             }
         }

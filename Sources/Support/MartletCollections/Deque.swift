@@ -2,7 +2,7 @@
 ///
 /// A value: copies share memory until one of them is changed. A deque that never held anything owns no memory.
 public struct Deque<Element> {
-    /// Empty places are nil. The size is zero or a power of two.
+    /// Empty slots are nil. The size is zero or a power of two.
     @usableFromInline var ring: ContiguousArray<Element?> = []
     /// Where the first element stands in the ring.
     @usableFromInline var head = 0
@@ -14,12 +14,12 @@ public struct Deque<Element> {
     @inlinable public var isEmpty: Bool { length == 0 }
 
     @inlinable
-    func place(_ index: Int) -> Int { (head &+ index) & (ring.count &- 1) }
+    func slot(_ index: Int) -> Int { (head &+ index) & (ring.count &- 1) }
 
     @inlinable
     mutating func grow() {
         var larger = ContiguousArray<Element?>(repeating: nil, count: ring.isEmpty ? 2 : ring.count * 2)
-        for index in 0..<length { larger[index] = ring[place(index)].take() }
+        for index in 0..<length { larger[index] = ring[slot(index)].take() }
         ring = larger
         head = 0
     }
@@ -27,7 +27,7 @@ public struct Deque<Element> {
     @inlinable
     public mutating func append(_ element: Element) {
         if length == ring.count { grow() }
-        ring[place(length)] = element
+        ring[slot(length)] = element
         length &+= 1
     }
 
@@ -43,7 +43,7 @@ public struct Deque<Element> {
     public mutating func popFirst() -> Element? {
         guard length > 0 else { return nil }
         let element = ring[head].take()
-        head = place(1)
+        head = slot(1)
         length &-= 1
         return element
     }
@@ -51,7 +51,7 @@ public struct Deque<Element> {
     @inlinable
     public mutating func popLast() -> Element? {
         guard length > 0 else { return nil }
-        let last = place(length &- 1)
+        let last = slot(length &- 1)
         let element = ring[last].take()
         length &-= 1
         return element
@@ -70,13 +70,13 @@ extension Deque: RandomAccessCollection, MutableCollection {
     public subscript(index: Int) -> Element {
         get {
             precondition(index >= 0 && index < length, "an index outside the deque")
-            return ring[place(index)].unsafelyUnwrapped
+            return ring[slot(index)].unsafelyUnwrapped
         }
         _modify {
             precondition(index >= 0 && index < length, "an index outside the deque")
             // Taken out for as long as it is changed, so that what it holds is not copied.
-            var element = ring[place(index)].take().unsafelyUnwrapped
-            defer { ring[place(index)] = element }
+            var element = ring[slot(index)].take().unsafelyUnwrapped
+            defer { ring[slot(index)] = element }
             yield &element
         }
     }

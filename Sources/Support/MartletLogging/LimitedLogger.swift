@@ -43,37 +43,37 @@ public struct LimitedLogger: Sendable {
         _ level: LogLevel, _ message: String, at now: Int64, metadata: @autoclosure () -> LogMetadata
     ) {
         guard logger.isEnabled(level) else { return }
-        let place = place(of: message, level, now)
-        if now - kinds[place].began >= LimitedLogger.second {
-            logOmitted(place)
-            kinds[place].began = now
-            kinds[place].written = 0
+        let index = index(of: message, level, now)
+        if now - kinds[index].began >= LimitedLogger.second {
+            logOmitted(index)
+            kinds[index].began = now
+            kinds[index].written = 0
         }
-        guard kinds[place].written < limit else {
-            kinds[place].omitted += 1
+        guard kinds[index].written < limit else {
+            kinds[index].omitted += 1
             return
         }
-        kinds[place].written += 1
+        kinds[index].written += 1
         logger.log(level: level, message, metadata: metadata())
     }
 
     /// Logs how many lines were omitted in the seconds that are over. Call it at intervals.
     public mutating func settle(at now: Int64) {
-        for place in kinds.indices where now - kinds[place].began >= LimitedLogger.second { logOmitted(place) }
+        for index in kinds.indices where now - kinds[index].began >= LimitedLogger.second { logOmitted(index) }
     }
 
-    private mutating func place(of message: String, _ level: LogLevel, _ now: Int64) -> Int {
+    private mutating func index(of message: String, _ level: LogLevel, _ now: Int64) -> Int {
         if let known = kinds.firstIndex(where: { $0.message == message }) { return known }
         kinds.append(Kind(message: message, level: level, began: now))
         return kinds.count - 1
     }
 
-    private mutating func logOmitted(_ place: Int) {
-        let omitted = kinds[place].omitted
+    private mutating func logOmitted(_ index: Int) {
+        let omitted = kinds[index].omitted
         guard omitted > 0 else { return }
-        kinds[place].omitted = 0
+        kinds[index].omitted = 0
         logger.log(
-            level: kinds[place].level, "\(kinds[place].message), further lines omitted",
+            level: kinds[index].level, "\(kinds[index].message), further lines omitted",
             metadata: ["count": LogValue(omitted)]
         )
     }

@@ -16,7 +16,7 @@ package struct DeadlineWheel {
         var due: Int64 = 0
         var next: Int32 = -1
         var previous: Int32 = -1
-        /// The slot (level × 64 + place) it is linked into, -1 for a free entry.
+        /// The slot (level × 64 + slot in the level) it is linked into, -1 for a free entry.
         var slot: Int32 = -1
         var generation: UInt32 = 0
         var action: Action?
@@ -28,7 +28,7 @@ package struct DeadlineWheel {
     }
 
     private static let levels = 6
-    /// The farthest place of the top level that is not the current one.
+    /// The farthest slot of the top level that is not the current one.
     private static let reach: Int64 = 63 << 30
 
     private var entries: ContiguousArray<Entry> = []
@@ -109,13 +109,14 @@ package struct DeadlineWheel {
     private func nextSlot() -> (start: Int64, slot: Int)? {
         for level in 0..<DeadlineWheel.levels where occupied[level] != 0 {
             let shift = Int64(level * 6)
-            let place = Int((elapsed >> shift) & 63)
-            // Rotated so that bit 0 is the current place; at most one turn ahead.
+            let slotInLevel = Int((elapsed >> shift) & 63)
+            // Rotated so that bit 0 is the current slot; at most one turn ahead.
             let turned =
-                place == 0 ? occupied[level] : occupied[level] >> UInt64(place) | occupied[level] << UInt64(64 - place)
+                slotInLevel == 0
+                ? occupied[level] : occupied[level] >> UInt64(slotInLevel) | occupied[level] << UInt64(64 - slotInLevel)
             let ahead = turned.trailingZeroBitCount
             let start = ((elapsed >> shift) + Int64(ahead)) << shift
-            return (max(start, elapsed), level * 64 + (place + ahead) & 63)
+            return (max(start, elapsed), level * 64 + (slotInLevel + ahead) & 63)
         }
         return nil
     }
@@ -136,15 +137,15 @@ package struct DeadlineWheel {
         let due = min(entries[Int(index)].due, elapsed + DeadlineWheel.reach)
         let difference = UInt64(bitPattern: due ^ elapsed) | 63
         let level = min((63 - difference.leadingZeroBitCount) / 6, DeadlineWheel.levels - 1)
-        let place = Int((due >> Int64(level * 6)) & 63)
-        let slot = level * 64 + place
+        let slotInLevel = Int((due >> Int64(level * 6)) & 63)
+        let slot = level * 64 + slotInLevel
         let last = slots[slot].last
         entries[Int(index)].slot = Int32(slot)
         entries[Int(index)].previous = last
         entries[Int(index)].next = -1
         if last >= 0 { entries[Int(last)].next = index } else { slots[slot].first = index }
         slots[slot].last = index
-        occupied[level] |= 1 << UInt64(place)
+        occupied[level] |= 1 << UInt64(slotInLevel)
         earliest = min(earliest, (due >> Int64(level * 6)) << Int64(level * 6))
     }
 

@@ -15,8 +15,8 @@ public final class ResultCollector<Value> {
     }
 
     @inlinable
-    public func put(_ value: Value, at place: Int) {
-        values[place] = value
+    public func put(_ value: Value, at index: Int) {
+        values[index] = value
         outstanding -= 1
         if outstanding == 0 { completion(values.compactMap { $0 }) }
     }

@@ -67,9 +67,9 @@ struct EventPoll {
     }
 
     subscript(index: Int) -> (key: SlotKey, events: UInt32) {
-        let place = Int32(truncatingIfNeeded: index)
+        let eventIndex = Int32(truncatingIfNeeded: index)
         return (
-            SlotKey(bits: martlet_epoll_event_data(events, place)), martlet_epoll_event_flags(events, place)
+            SlotKey(bits: martlet_epoll_event_data(events, eventIndex)), martlet_epoll_event_flags(events, eventIndex)
         )
     }
 }

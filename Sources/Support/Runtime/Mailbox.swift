@@ -34,13 +34,13 @@ final class MailboxQueue<Message: Sendable>: Sendable {
 
     @inlinable
     func post(_ message: Message) -> Bool {
-        let place = state.withLock { (state) -> Int in
+        let queuedCount = state.withLock { (state) -> Int in
             guard state.isOpen, state.messages.count < capacity else { return 0 }
             state.messages.append(message)
             return state.messages.count
         }
-        if place == 1 { wake() }
-        return place > 0
+        if queuedCount == 1 { wake() }
+        return queuedCount > 0
     }
 
     /// Wakes the event loop to check for messages.

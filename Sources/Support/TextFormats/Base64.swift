@@ -43,8 +43,8 @@ public enum Base64 {
                     var start = 0
                     while start < text.count {
                         var group: UInt32 = 0
-                        for place in start..<start + 4 {
-                            let value = place < digits ? values[Int(text[place])] : 0
+                        for index in start..<start + 4 {
+                            let value = index < digits ? values[Int(text[index])] : 0
                             if value == 255 { isValid = false }
                             group = group << 6 | UInt32(value & 63)
                         }

@@ -85,8 +85,8 @@ public enum LegacyMessages {
         var repaired = Array(frame)
         guard repaired.count > 14 else { return repaired }
         let hasContentSize = repaired[4] & 0b1000 != 0
-        let place = hasContentSize ? 14 : 6
-        repaired[place] = UInt8(truncatingIfNeeded: xxHash32(short: repaired[4..<place]) >> 8)
+        let checksumIndex = hasContentSize ? 14 : 6
+        repaired[checksumIndex] = UInt8(truncatingIfNeeded: xxHash32(short: repaired[4..<checksumIndex]) >> 8)
         return repaired
     }
 

@@ -29,8 +29,8 @@ public struct GroupAdmin {
                         PartialList(items: parts.items.joined().sorted { $0.name < $1.name }, problems: parts.problems))
                 )
             }
-            for (place, node) in cluster.brokers.keys.sorted().enumerated() {
-                client?.admin.groups.list(at: node, waits: waitsForBrokers) { results.put($0, at: place) }
+            for (index, node) in cluster.brokers.keys.sorted().enumerated() {
+                client?.admin.groups.list(at: node, waits: waitsForBrokers) { results.put($0, at: index) }
             }
         }
         client.describeCluster(topics: [], completion: found)

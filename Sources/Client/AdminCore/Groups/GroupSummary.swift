@@ -279,9 +279,9 @@ extension GroupAdmin {
             let (node, timeout) = (groups[part[0]].coordinator, client.configuration.requestTimeout)
             client.attempt(request(part.map { groups[$0].name }), to: .node(node), timeout: timeout, versions: versions)
             { result in
-                let places = Dictionary(part.map { (Name(groups[$0].name), $0) }) { first, _ in first }
+                let groupIndexes = Dictionary(part.map { (Name(groups[$0].name), $0) }) { first, _ in first }
                 for (name, row) in (try? rows(result.get())) ?? [] {
-                    if let place = places[Name(name)] { visit(place, row) }
+                    if let groupIndex = groupIndexes[Name(name)] { visit(groupIndex, row) }
                 }
                 results.put(result.map { _ in }, at: number)
             }

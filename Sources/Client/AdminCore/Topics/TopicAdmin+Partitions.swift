@@ -40,9 +40,9 @@ extension TopicAdmin {
         }
         let nodes = client.metadata.brokers.keys
         let responses = ResultCollector<Void>(count: nodes.count) { _ in completion() }
-        for (place, node) in nodes.enumerated() {
+        for (index, node) in nodes.enumerated() {
             client.send(request, to: .node(node), timeout: .seconds(3), refusal: lag) { _ in
-                responses.put((), at: place)
+                responses.put((), at: index)
             }
         }
     }

@@ -96,10 +96,10 @@ extension UnsafeRawBufferPointer {
     fileprivate func mayHavePair(apart distance: Int, _ difference: (UInt64, UInt64) -> UInt64) -> Bool {
         let lastPlace = count - distance - 8
         guard lastPlace >= 0 else { return count > distance }
-        func zeros(at place: Int) -> UInt64 {
+        func zeros(at position: Int) -> UInt64 {
             let word = difference(
-                loadUnaligned(fromByteOffset: place, as: UInt64.self),
-                loadUnaligned(fromByteOffset: place &+ distance, as: UInt64.self))
+                loadUnaligned(fromByteOffset: position, as: UInt64.self),
+                loadUnaligned(fromByteOffset: position &+ distance, as: UInt64.self))
             return zeroBytes(of: word)
         }
         var found = zeros(at: lastPlace)

@@ -75,8 +75,8 @@ package final class ShareConsumer {
             flushCount -= 1
             completion((flushCount == 0 ? loss.take() : loss).map(Result.failure) ?? .success(()))
         }
-        for (place, session) in sessions.values.enumerated() {
-            session.whenFlushed { flushed.put((), at: place) }
+        for (index, session) in sessions.values.enumerated() {
+            session.whenFlushed { flushed.put((), at: index) }
         }
     }
 
@@ -85,7 +85,7 @@ package final class ShareConsumer {
         isLeaving = true
         let left = ResultCollector<Void>(count: sessions.count + 1) { _ in completion() }
         member.leave { left.put((), at: 0) }
-        for (place, session) in sessions.values.enumerated() { session.close { left.put((), at: place + 1) } }
+        for (index, session) in sessions.values.enumerated() { session.close { left.put((), at: index + 1) } }
         scheduleStep()
     }
 

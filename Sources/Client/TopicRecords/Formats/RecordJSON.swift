@@ -88,8 +88,8 @@ extension [UInt8] {
         let names = ["{\"partition\":", ",\"offset\":", ",\"timestamp\":"].map { [UInt8]($0.utf8) }
         reserveCapacity(count + 64 * outcomes.count)
         append(UInt8(ascii: "["))
-        for (place, outcome) in outcomes.enumerated() {
-            if place > 0 { append(UInt8(ascii: ",")) }
+        for (outcomeIndex, outcome) in outcomes.enumerated() {
+            if outcomeIndex > 0 { append(UInt8(ascii: ",")) }
             switch outcome {
             case .failure(let error):
                 appendJSON(value: JSON(members: ["error": .string(error.message), "inDoubt": .bool(error.isInDoubt)]))

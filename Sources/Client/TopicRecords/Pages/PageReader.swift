@@ -49,12 +49,12 @@ package struct PageReader {
         _ entries: [RecordMerge.Entry], copy: @escaping (ConsumedRecord, TopicPartition) -> Copy,
         completion: @escaping AdminCompletion<[Copy]>
     ) {
-        var places: [TopicPartition: [Int64: Int]] = [:]
-        for (place, entry) in entries.enumerated() { places[entry.partition, default: [:]][entry.offset] = place }
-        let ranges = places.mapValues { ($0.keys.min() ?? 0)..<($0.keys.max() ?? 0) + 1 }
+        var indexes: [TopicPartition: [Int64: Int]] = [:]
+        for (index, entry) in entries.enumerated() { indexes[entry.partition, default: [:]][entry.offset] = index }
+        let ranges = indexes.mapValues { ($0.keys.min() ?? 0)..<($0.keys.max() ?? 0) + 1 }
         var copies = [Copy?](repeating: nil, count: entries.count)
         scan(ranges, completion: { completion($0.map { copies.compactMap(\.self) }) }) { record, partition in
-            if let place = places[partition]?[record.offset] { copies[place] = copy(record, partition) }
+            if let index = indexes[partition]?[record.offset] { copies[index] = copy(record, partition) }
         }
     }
 

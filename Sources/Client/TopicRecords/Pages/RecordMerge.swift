@@ -66,31 +66,31 @@ package struct RecordMerge {
 
     /// Chooses as far as it can, after all of `wanted` has been read.
     mutating func choose() {
-        for place in sources.indices {
-            guard var read = window(of: sources[place]) else { continue }
-            let (entries, unread) = (found.removeValue(forKey: sources[place].partition) ?? [], sources[place].unread)
+        for index in sources.indices {
+            guard var read = window(of: sources[index]) else { continue }
+            let (entries, unread) = (found.removeValue(forKey: sources[index].partition) ?? [], sources[index].unread)
             if entries.count >= limit, let first = entries.first, let last = entries.last {
                 read = first.offset..<last.offset + 1
             }
-            sources[place].candidates = order == .oldest ? entries.reversed() : entries
-            sources[place].unread =
+            sources[index].candidates = order == .oldest ? entries.reversed() : entries
+            sources[index].unread =
                 order == .oldest ? read.upperBound..<unread.upperBound : unread.lowerBound..<read.lowerBound
-            sources[place].window = min(2 * sources[place].window, Self.maximumWindow)
+            sources[index].window = min(2 * sources[index].window, Self.maximumWindow)
         }
         sources.removeAll { $0.candidates.isEmpty && $0.unread.isEmpty }
         guard sources.allSatisfy({ !$0.candidates.isEmpty }) else { return }
-        while !isFull, let place = nextSource, let entry = sources[place].candidates.popLast() {
+        while !isFull, let index = nextSource, let entry = sources[index].candidates.popLast() {
             chosen.append(entry)
             bytesLeft -= entry.size
-            if window(of: sources[place]) != nil { return }
+            if window(of: sources[index]) != nil { return }
         }
     }
 
     private var isFull: Bool { chosen.count >= limit || bytesLeft <= 0 }
 
     private var nextSource: Int? {
-        let times = sources.indices.lazy.compactMap { place in
-            sources[place].candidates.last.map { ($0.timestamp, place) }
+        let times = sources.indices.lazy.compactMap { index in
+            sources[index].candidates.last.map { ($0.timestamp, index) }
         }
         return (order == .oldest ? times.min(by: <) : times.max(by: <))?.1
     }

@@ -24,10 +24,10 @@ enum CreateTopicsHandler {
             context.decide(within: limit) { [allowed] controller, random, permits in
                 controller.createTopics(allowed, using: &random, permits: permits)
             } amend: { [access = context.access] response in
-                for (place, row) in response.topics.enumerated()
+                for (index, row) in response.topics.enumerated()
                 where row.errorCode == .none && !access.sees(.describeConfigs, on: .topic(row.name)) {
-                    response.topics[place] = Row(nil) { ($0.name, $0.topicId) = (row.name, row.topicId) }
-                    response.topics[place].topicConfigErrorCode = .topicAuthorizationFailed
+                    response.topics[index] = Row(nil) { ($0.name, $0.topicId) = (row.name, row.topicId) }
+                    response.topics[index].topicConfigErrorCode = .topicAuthorizationFailed
                 }
                 response.topics += refused
             }

@@ -160,8 +160,8 @@ private struct GroupEvents {
 
     mutating func note(_ refusal: Refusal) {
         var refusal = refusal
-        if let place = refusals.firstIndex(where: refusal.isLike) {
-            let earlier = refusals.remove(at: place).event
+        if let index = refusals.firstIndex(where: refusal.isLike) {
+            let earlier = refusals.remove(at: index).event
             cost -= earlier.cost
             refusal.event = refusal.event.repeated(after: earlier)
         } else if refusals.count == GroupHistories.refusalsPerGroup {

@@ -119,9 +119,9 @@ final class RemoteSchemasLeader: SchemasLeader {
         }
     }
 
-    private func find(_ place: OffsetSpec, completion: @escaping (ErrorCode, Int64) -> Void) {
+    private func find(_ spec: OffsetSpec, completion: @escaping (ErrorCode, Int64) -> Void) {
         let partition = TopicPartition(topic: SchemasTerm.topic, partition: 0)
-        reading.send(place.request(for: partition, in: term.epoch, asReplica: .none), deadline: deadline) { result in
+        reading.send(spec.request(for: partition, in: term.epoch, asReplica: .none), deadline: deadline) { result in
             let row = try? result.get().topics.first?.partitions.first
             completion(row.map { $0.errorCode } ?? .networkException, row?.offset ?? -1)
         }

@@ -22,9 +22,9 @@ public struct PartitionSet: Sendable, Equatable, CustomStringConvertible {
                 self.topics.append(Topic(name: name, partitions: partitions))
             }
         }
-        for place in self.topics.indices where self.topics[place].partitions.count > 1 {
-            let sorted = self.topics[place].partitions.sorted()
-            self.topics[place].partitions = sorted.indices.filter { $0 == 0 || sorted[$0] != sorted[$0 - 1] }.map {
+        for topicIndex in self.topics.indices where self.topics[topicIndex].partitions.count > 1 {
+            let sorted = self.topics[topicIndex].partitions.sorted()
+            self.topics[topicIndex].partitions = sorted.indices.filter { $0 == 0 || sorted[$0] != sorted[$0 - 1] }.map {
                 sorted[$0]
             }
         }

@@ -21,13 +21,13 @@ struct BatchReader: ~Copyable {
     /// Bytes that were read from the file.
     private(set) var bytesRead = 0
 
-    init(_ segment: inout Segment, _ place: LogLocation, bufferSize: Int) throws(CompactionError) {
+    init(_ segment: inout Segment, _ location: LogLocation, bufferSize: Int) throws(CompactionError) {
         do {
-            file = try segment.openLog(place)
+            file = try segment.openLog(location)
         } catch .file(let error) {
             throw .file(error)
         } catch {
-            throw .file(place.unreadable)
+            throw .file(location.unreadable)
         }
         self.segment = segment.baseOffset
         end = segment.writtenSize

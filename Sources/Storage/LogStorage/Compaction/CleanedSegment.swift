@@ -6,7 +6,7 @@ import MartletRecords
 /// Writes the segment that replaces a group of others, in files with `.cleaned` names.
 struct CleanedSegment: ~Copyable {
     private(set) var segment: Segment
-    private let place: LogLocation
+    private let location: LogLocation
     private let indexInterval: Int
     private let file: any File
     private let bufferSize: Int
@@ -17,15 +17,15 @@ struct CleanedSegment: ~Copyable {
     private static var syncInterval: Int { Threshold.compactionSync.isSmall ? 1_024 : 8 << 20 }
 
     init(
-        baseOffset: Int64, timesOf original: Segment, _ place: LogLocation, indexInterval: Int, bufferSize: Int
+        baseOffset: Int64, timesOf original: Segment, _ location: LogLocation, indexInterval: Int, bufferSize: Int
     ) throws(FileError) {
         segment = Segment(baseOffset: baseOffset, createdAt: original.createdAt)
         segment.lastModified = original.lastModified
-        self.place = place
+        self.location = location
         self.indexInterval = indexInterval
         self.bufferSize = bufferSize
         buffer = ByteWriter(capacity: bufferSize)
-        file = try place.fileSystem.open(place.path(baseOffset, .log, LogFiles.cleanedSuffix), .replace)
+        file = try location.fileSystem.open(location.path(baseOffset, .log, LogFiles.cleanedSuffix), .replace)
     }
 
     /// Appends a whole batch, which has `header`.
@@ -81,14 +81,14 @@ struct CleanedSegment: ~Copyable {
         try flush()
         segment.addTimeIndexEntry()
         if !PlantedBug.cleanedSegmentNotSynced.isOn { try file.sync() }
-        for write in segment.indexWrites(place) {
+        for write in segment.indexWrites(location) {
             let cleaned = IndexWrite(
                 path: write.path + LogFiles.cleanedSuffix, position: write.position, bytes: write.bytes)
-            let index = try place.fileSystem.open(cleaned.path, .replace)
+            let index = try location.fileSystem.open(cleaned.path, .replace)
             try cleaned.perform(on: index)
             try index.sync()
-            if write.path == place.path(segment.baseOffset, .offsetIndex) { segment.offsetIndexFile = index }
-            if write.path == place.path(segment.baseOffset, .timeIndex) { segment.timeIndexFile = index }
+            if write.path == location.path(segment.baseOffset, .offsetIndex) { segment.offsetIndexFile = index }
+            if write.path == location.path(segment.baseOffset, .timeIndex) { segment.timeIndexFile = index }
         }
         segment.offsetIndex.stored(segment.offsetIndex.pending.count)
         segment.timeIndex.stored(segment.timeIndex.pending.count)
@@ -99,6 +99,6 @@ struct CleanedSegment: ~Copyable {
         segment.exists = true
         segment.isSealed = true
         segment.isBeingNamed = true
-        return SegmentReplacement(segment: segment, replaced: replaced, place: place)
+        return SegmentReplacement(segment: segment, replaced: replaced, location: location)
     }
 }

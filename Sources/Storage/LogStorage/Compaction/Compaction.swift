@@ -17,7 +17,7 @@ public struct Compaction: Sendable {
     /// learns from them where an epoch ends, and as a leader tells returning replicas where to truncate (KIP-101).
     let epochStarts: Set<Int64>
     let configuration: LogConfiguration
-    let place: LogLocation
+    let location: LogLocation
 
     /// The end of the last segment.
     var upTo: Int64 { segments.last?.nextOffset ?? firstDirtyOffset }
@@ -56,7 +56,7 @@ public struct Compaction: Sendable {
     ) throws(CompactionError) -> Int64 {
         let transactions = CompactedTransactions(abortedTransactions)
         for var segment in segments where segment.nextOffset > firstDirtyOffset {
-            var reader = try BatchReader(&segment, place, bufferSize: options.bufferBytes)
+            var reader = try BatchReader(&segment, location, bufferSize: options.bufferBytes)
             var reported = 0
             while true {
                 let position = reader.position

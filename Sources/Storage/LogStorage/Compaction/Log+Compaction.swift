@@ -92,7 +92,7 @@ extension Log {
             segments: Array(cleanable), firstDirtyOffset: firstDirtyOffset,
             abortedTransactions: segments.segments.flatMap(\.abortedTransactions), lastBatches: lastBatches,
             epochStarts: Set(epochs.entries.filter { $0.epoch > 0 }.map(\.startOffset)),
-            configuration: configuration, place: place)
+            configuration: configuration, location: location)
     }
 
     /// The newest durable batch of each producer.
@@ -146,7 +146,7 @@ extension SegmentSet {
     fileprivate mutating func earliestTimestamp(from offset: Int64, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
         var earliest: Int64?
         for index in segments.indices.dropLast() where segments[index].nextOffset > offset {
-            guard let first = try segments[index].loadFirstTimestamp(place, mode) else { continue }
+            guard let first = try segments[index].loadFirstTimestamp(location, mode) else { continue }
             let time = first > 0 ? first : segments[index].createdAt
             earliest = min(earliest ?? time, time)
         }
@@ -155,10 +155,12 @@ extension SegmentSet {
 }
 
 extension Segment {
-    fileprivate mutating func loadFirstTimestamp(_ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
+    fileprivate mutating func loadFirstTimestamp(_ location: LogLocation, _ mode: ReadMode) throws(ReadFailure)
+        -> Int64?
+    {
         if firstTimestamp == nil {
             var walker = BatchWalker(
-                try openLog(place), mode, from: 0, to: writtenSize, expectedOffset: baseOffset)
+                try openLog(location), mode, from: 0, to: writtenSize, expectedOffset: baseOffset)
             do {
                 firstTimestamp = try walker.next()?.maxTimestamp
             } catch .damaged {

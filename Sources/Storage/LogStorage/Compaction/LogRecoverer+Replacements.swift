@@ -6,15 +6,15 @@ extension LogRecoverer {
     /// Removes replacements whose log file never got its `.swap` name, and completes the others. Returns the files that
     /// are there afterwards.
     mutating func recoverReplacements() throws(ReadFailure) -> LogInventory {
-        let inventory = try LogInventory(place)
+        let inventory = try LogInventory(location)
         for base in inventory.withdrawnReplacements {
-            try disk { () throws(FileError) in try SegmentReplacement.remove(base, place) }
+            try disk { () throws(FileError) in try SegmentReplacement.remove(base, location) }
             events.append(.leftoverRemoved(name: LogFiles.name(base, .log) + LogFiles.cleanedSuffix))
             hasChanged = true
         }
         // After a kill the `.swap` name may not be durable yet, and must be before the replaced segments are removed.
         if !inventory.swaps.isEmpty {
-            try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
+            try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         }
         for base in inventory.swaps {
             try complete(base, inventory)
@@ -26,8 +26,8 @@ extension LogRecoverer {
             hasChanged = true
         }
         guard hasChanged else { return inventory }
-        try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
-        return try LogInventory(place)
+        try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
+        return try LogInventory(location)
     }
 
     /// Completes a replacement, whose log file is whole once it has the `.swap` name: removes the segments up to its
@@ -36,7 +36,7 @@ extension LogRecoverer {
         let file: any File
         let size: Int64
         do {
-            file = try place.fileSystem.open(place.path(base, .log, LogFiles.swapSuffix), .read)
+            file = try location.fileSystem.open(location.path(base, .log, LogFiles.swapSuffix), .read)
             size = try file.size()
         } catch {
             throw .file(error)
@@ -45,9 +45,9 @@ extension LogRecoverer {
         for replaced in inventory.segments where replaced >= base && replaced < max(end, base + 1) {
             try remove(segment: replaced)
         }
-        try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
+        try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         try nameSwapped(base, .log)
-        try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
+        try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         for kind in [LogFiles.Kind.offsetIndex, .timeIndex, .transactionIndex] { try nameSwapped(base, kind) }
     }
 
@@ -69,7 +69,8 @@ extension LogRecoverer {
 
     private func nameSwapped(_ base: Int64, _ kind: LogFiles.Kind) throws(ReadFailure) {
         do {
-            try place.fileSystem.rename(place.path(base, kind, LogFiles.swapSuffix), to: place.path(base, kind))
+            try location.fileSystem.rename(
+                location.path(base, kind, LogFiles.swapSuffix), to: location.path(base, kind))
         } catch {
             if !error.isMissing { throw .file(error) }
         }

@@ -35,10 +35,10 @@ struct SegmentCleaner: ~Copyable {
         _ group: [Segment], _ map: borrowing OffsetMap, _ host: some CompactionHost
     ) throws(CompactionError) -> SegmentReplacement? {
         guard let first = group.first, let last = group.last else { preconditionFailure("a group has segments") }
-        let place = compaction.place
+        let location = compaction.location
         do {
             var target = try CleanedSegment(
-                baseOffset: first.baseOffset, timesOf: last, place,
+                baseOffset: first.baseOffset, timesOf: last, location,
                 indexInterval: compaction.configuration.indexIntervalBytes, bufferSize: options.bufferBytes)
             var isChanged = group.count > 1
             for segment in group {
@@ -46,15 +46,15 @@ struct SegmentCleaner: ~Copyable {
                 isChanged = try copy(segment, isLastOfGroup: isLast, map, into: &target, host) || isChanged
             }
             guard isChanged else {
-                try SegmentReplacement.remove(first.baseOffset, place)
+                try SegmentReplacement.remove(first.baseOffset, location)
                 return nil
             }
             return try target.finish(nextOffset: last.nextOffset, replacing: group.map(\.baseOffset))
         } catch let error as CompactionError {
-            try? SegmentReplacement.remove(first.baseOffset, place)
+            try? SegmentReplacement.remove(first.baseOffset, location)
             throw error
         } catch let error as FileError {
-            try? SegmentReplacement.remove(first.baseOffset, place)
+            try? SegmentReplacement.remove(first.baseOffset, location)
             throw .file(error)
         } catch {
             preconditionFailure("nothing else is thrown")
@@ -67,7 +67,7 @@ struct SegmentCleaner: ~Copyable {
         _ host: some CompactionHost
     ) throws(CompactionError) -> Bool {
         var segment = source
-        var reader = try BatchReader(&segment, compaction.place, bufferSize: options.bufferBytes)
+        var reader = try BatchReader(&segment, compaction.location, bufferSize: options.bufferBytes)
         var reported = Int(target.segment.writtenSize)
         var isChanged = false
         while true {

@@ -9,7 +9,7 @@ public struct SegmentReplacement: Sendable {
     let segment: Segment
     /// The base offsets of the replaced segments, lowest first. The new segment has the first of them.
     let replaced: [Int64]
-    let place: LogLocation
+    let location: LogLocation
 
     public var baseOffset: Int64 { segment.baseOffset }
     /// Bytes of the compacted segment.
@@ -23,11 +23,11 @@ public struct SegmentReplacement: Sendable {
     /// Gives the files their `.swap` names, the log file last, and makes each name durable in turn: once the log file
     /// has its `.swap` name, its indexes have theirs.
     func publish() throws(FileError) {
-        try place.fileSystem.syncDirectory(place.directory)
+        try location.fileSystem.syncDirectory(location.directory)
         for kind in indexes { try rename(kind, from: LogFiles.cleanedSuffix, to: LogFiles.swapSuffix) }
-        try place.fileSystem.syncDirectory(place.directory)
+        try location.fileSystem.syncDirectory(location.directory)
         try rename(.log, from: LogFiles.cleanedSuffix, to: LogFiles.swapSuffix)
-        try place.fileSystem.syncDirectory(place.directory)
+        try location.fileSystem.syncDirectory(location.directory)
     }
 
     /// Removes the replaced segments, then renames the log file, then its indexes, each step durable before the next.
@@ -36,35 +36,35 @@ public struct SegmentReplacement: Sendable {
     func complete() throws(FileError) {
         for base in replaced.dropFirst() {
             for kind in LogFiles.Kind.allCases where kind != .snapshot {
-                try place.fileSystem.removeIfPresent(place.path(base, kind))
+                try location.fileSystem.removeIfPresent(location.path(base, kind))
             }
         }
         if segment.abortedTransactions.isEmpty {
-            try place.fileSystem.removeIfPresent(place.path(baseOffset, .transactionIndex))
+            try location.fileSystem.removeIfPresent(location.path(baseOffset, .transactionIndex))
         }
-        try place.fileSystem.syncDirectory(place.directory)
+        try location.fileSystem.syncDirectory(location.directory)
         try rename(.log, from: LogFiles.swapSuffix, to: "")
-        try place.fileSystem.syncDirectory(place.directory)
+        try location.fileSystem.syncDirectory(location.directory)
         for kind in indexes { try rename(kind, from: LogFiles.swapSuffix, to: "") }
-        try place.fileSystem.syncDirectory(place.directory)
+        try location.fileSystem.syncDirectory(location.directory)
     }
 
     /// Removes the files of a replacement that did not take place. Recovery removes what this leaves.
-    func withdraw() { try? SegmentReplacement.remove(baseOffset, place) }
+    func withdraw() { try? SegmentReplacement.remove(baseOffset, location) }
 
     /// Removes the files of a replacement that did not take place. The log file goes last and durably: while its
     /// `.cleaned` name exists, recovery does not use indexes named `.swap`.
-    static func remove(_ base: Int64, _ place: LogLocation) throws(FileError) {
+    static func remove(_ base: Int64, _ location: LogLocation) throws(FileError) {
         for kind in [LogFiles.Kind.offsetIndex, .timeIndex, .transactionIndex] {
-            try place.fileSystem.removeIfPresent(place.path(base, kind, LogFiles.swapSuffix))
-            try place.fileSystem.removeIfPresent(place.path(base, kind, LogFiles.cleanedSuffix))
+            try location.fileSystem.removeIfPresent(location.path(base, kind, LogFiles.swapSuffix))
+            try location.fileSystem.removeIfPresent(location.path(base, kind, LogFiles.cleanedSuffix))
         }
-        try place.fileSystem.syncDirectory(place.directory)
-        try place.fileSystem.removeIfPresent(place.path(base, .log, LogFiles.swapSuffix))
-        try place.fileSystem.removeIfPresent(place.path(base, .log, LogFiles.cleanedSuffix))
+        try location.fileSystem.syncDirectory(location.directory)
+        try location.fileSystem.removeIfPresent(location.path(base, .log, LogFiles.swapSuffix))
+        try location.fileSystem.removeIfPresent(location.path(base, .log, LogFiles.cleanedSuffix))
     }
 
     private func rename(_ kind: LogFiles.Kind, from: String, to: String) throws(FileError) {
-        try place.fileSystem.rename(place.path(baseOffset, kind, from), to: place.path(baseOffset, kind, to))
+        try location.fileSystem.rename(location.path(baseOffset, kind, from), to: location.path(baseOffset, kind, to))
     }
 }

@@ -77,8 +77,8 @@ enum LogFiles {
     private static func digits(_ offset: Int64) -> String {
         String(unsafeUninitializedCapacity: digitCount) { digits in
             var rest = offset.magnitude
-            for place in (0..<digitCount).reversed() {
-                digits[place] = UInt8(ascii: "0") + UInt8(rest % 10)
+            for index in (0..<digitCount).reversed() {
+                digits[index] = UInt8(ascii: "0") + UInt8(rest % 10)
                 rest /= 10
             }
             return digitCount

@@ -55,7 +55,7 @@ public struct FutureLog: Sendable {
     private mutating func copyPart(of name: String, upTo end: Int64?, atMost limit: Int64) throws(FileError) -> Bool {
         guard let status = try fileSystem.status("\(source)/\(name)") else { return true }
         if end == nil, copied[name] == status { return true }
-        let start = place(in: name, status, isGrowing: end != nil)
+        let start = validCopiedBytes(in: name, status, isGrowing: end != nil)
         guard (end ?? status.size) - start > limit else {
             try copyRecords(name, upTo: end)
             return true
@@ -67,7 +67,7 @@ public struct FutureLog: Sendable {
     }
 
     /// The number of bytes at the beginning of a segment's copy that are still right.
-    private func place(in name: String, _ status: FileStatus, isGrowing: Bool) -> Int64 {
+    private func validCopiedBytes(in name: String, _ status: FileStatus, isGrowing: Bool) -> Int64 {
         if isGrowing, let growing, growing.name == name { return growing.bytes }
         if let part, part.name == name, part.status == status { return part.bytes }
         return 0
@@ -118,7 +118,7 @@ public struct FutureLog: Sendable {
     private mutating func copyRecords(_ name: String, upTo limit: Int64?, isLast: Bool = false) throws(FileError) {
         guard let status = try fileSystem.status("\(source)/\(name)") else { return }
         if limit == nil, !isLast, copied[name] == status { return }
-        let start = place(in: name, status, isGrowing: limit != nil || isLast)
+        let start = validCopiedBytes(in: name, status, isGrowing: limit != nil || isLast)
         guard let count = try copyRange(of: name, from: start, upTo: limit) else { return }
         bytes += count
         if let limit {

@@ -55,14 +55,14 @@ extension [LogRead] {
         var bytes = [UInt8](repeating: 0, count: map(\.count).reduce(0, +))
         var position = 0
         for read in self {
-            let place = position..<(position + read.count)
+            let positions = position..<(position + read.count)
             let result = bytes.withUnsafeMutableBytes { memory in
                 Result { () throws(FileError) in
-                    try read.segment.file.read(into: .init(rebasing: memory[place]), at: read.position)
+                    try read.segment.file.read(into: .init(rebasing: memory[positions]), at: read.position)
                 }
             }
             guard try result.get() == read.count else { return nil }
-            position = place.upperBound
+            position = positions.upperBound
         }
         return bytes
     }

@@ -42,7 +42,7 @@ public struct SegmentDeletion: Sendable {
     let firstSegment: Int64
     /// The base offset of the active segment if its file must be created: its name is what keeps the end of the log.
     let emptySegment: Int64?
-    let place: LogLocation
+    let location: LogLocation
 
     /// Gives the files their `.deleted` names, the oldest segment first. Each change is durable before the next one, so
     /// that a power loss leaves no hole in the log. For the same reason the deletions of one log must be performed in
@@ -63,25 +63,25 @@ public struct SegmentDeletion: Sendable {
         }
         for segment in segments {
             for path in paths(of: segment) { try rename(path) }
-            try place.fileSystem.syncDirectory(place.directory)
+            try location.fileSystem.syncDirectory(location.directory)
         }
         for path in snapshotPaths { try rename(path) }
     }
 
     private func prepare() throws(FileError) {
-        if let emptySegment { _ = try place.fileSystem.open(place.path(emptySegment, .log), .readWriteCreate) }
+        if let emptySegment { _ = try location.fileSystem.open(location.path(emptySegment, .log), .readWriteCreate) }
         try keepProducers()
-        try place.fileSystem.syncDirectory(place.directory)
+        try location.fileSystem.syncDirectory(location.directory)
     }
 
     private func freeSpace() throws(FileError) {
         for segment in segments {
             for kind in [LogFiles.Kind.offsetIndex, .timeIndex] {
-                try place.fileSystem.removeIfPresent(place.path(segment.baseOffset, kind))
+                try location.fileSystem.removeIfPresent(location.path(segment.baseOffset, kind))
             }
-            let path = place.path(segment.baseOffset, .log)
-            guard try place.fileSystem.status(path) != nil else { continue }
-            let file = try place.fileSystem.open(path, .readWrite)
+            let path = location.path(segment.baseOffset, .log)
+            guard try location.fileSystem.status(path) != nil else { continue }
+            let file = try location.fileSystem.open(path, .readWrite)
             try file.truncate(to: try file.size())
         }
     }
@@ -89,10 +89,10 @@ public struct SegmentDeletion: Sendable {
     /// Makes the snapshot at the new first segment durable: without the deleted segments, nothing else records their
     /// producers.
     private func keepProducers() throws(FileError) {
-        let path = place.path(firstSegment, .snapshot)
-        if let newSnapshot { return try place.fileSystem.replace(path, with: newSnapshot.bytes, sync: true) }
+        let path = location.path(firstSegment, .snapshot)
+        if let newSnapshot { return try location.fileSystem.replace(path, with: newSnapshot.bytes, sync: true) }
         do {
-            try place.fileSystem.open(path, .readWrite).sync()
+            try location.fileSystem.open(path, .readWrite).sync()
         } catch {
             if !error.isMissing { throw error }
         }
@@ -100,7 +100,7 @@ public struct SegmentDeletion: Sendable {
 
     private func rename(_ path: String) throws(FileError) {
         do {
-            try place.fileSystem.rename(path, to: path + LogFiles.deletedSuffix)
+            try location.fileSystem.rename(path, to: path + LogFiles.deletedSuffix)
         } catch {
             if !error.isMissing { throw error }
         }
@@ -109,15 +109,15 @@ public struct SegmentDeletion: Sendable {
     /// - Throws: if a file cannot be removed.
     public func remove() throws(FileError) {
         for path in segments.flatMap(paths) + snapshotPaths {
-            try place.fileSystem.removeIfPresent(path + LogFiles.deletedSuffix)
+            try location.fileSystem.removeIfPresent(path + LogFiles.deletedSuffix)
         }
     }
 
     private func paths(of segment: DeletedSegment) -> [String] {
-        [LogFiles.Kind.log, .offsetIndex, .timeIndex, .transactionIndex].map { place.path(segment.baseOffset, $0) }
+        [LogFiles.Kind.log, .offsetIndex, .timeIndex, .transactionIndex].map { location.path(segment.baseOffset, $0) }
     }
 
-    private var snapshotPaths: [String] { snapshots.map { place.path($0, .snapshot) } }
+    private var snapshotPaths: [String] { snapshots.map { location.path($0, .snapshot) } }
 }
 
 extension Log {
@@ -190,7 +190,7 @@ extension Log {
         return SegmentDeletion(
             segments: deleted, delayMs: configuration.fileDeleteDelayMs, snapshots: obsolete,
             newSnapshot: newSnapshot, firstSegment: first, emptySegment: segments.segments[0].exists ? nil : first,
-            place: place)
+            location: location)
     }
 
     /// Moves the log's start up to `offset`, which must not lie above the high watermark. Segments that lie wholly

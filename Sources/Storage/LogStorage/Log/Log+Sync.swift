@@ -43,7 +43,7 @@ extension Log {
                 seals.append(
                     SegmentSeal(
                         baseOffset: segment.baseOffset, size: segment.writtenSize,
-                        indexWrites: segment.indexWrites(place))
+                        indexWrites: segment.indexWrites(location))
                 )
                 hasTransactions = hasTransactions || !segment.abortedTransactions.isEmpty
             }
@@ -59,7 +59,7 @@ extension Log {
             isDirectoryDirty: dirty.directory || !seals.isEmpty, snapshots: newSnapshots,
             obsoleteSnapshots: obsoleteSnapshots,
             transactionIndex: newSnapshots.isEmpty || segments.active.storedAbortedTransactions == 0
-                ? nil : place.path(segments.active.baseOffset, .transactionIndex), place: place)
+                ? nil : location.path(segments.active.baseOffset, .transactionIndex), location: location)
     }
 
     private func snapshotProducers() {

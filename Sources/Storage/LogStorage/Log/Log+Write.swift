@@ -117,7 +117,7 @@ extension Log {
         return LogWrite(
             file: file, position: staged[0].position, offsets: nextWriteOffsets,
             pieces: staged[0].pieces, allocation: allocation(index, upTo: staged[0].end),
-            indexWrites: indexWrites, createdPath: createdPath, fileSystem: place.fileSystem)
+            indexWrites: indexWrites, createdPath: createdPath, fileSystem: location.fileSystem)
     }
 
     /// As `takeWrite`, with a copy of the bytes.
@@ -221,7 +221,7 @@ extension Log {
     /// Recovery takes a gap behind the recovery point for damage, unless the directory has this marker.
     private func createGapMarkerIfNeeded() throws(FileError) {
         guard !hasGaps, staged.contains(where: \.hasGap) else { return }
-        _ = try place.fileSystem.open("\(place.directory)/\(LogFiles.gapMarker)", .readWriteCreate)
+        _ = try location.fileSystem.open("\(location.directory)/\(LogFiles.gapMarker)", .readWriteCreate)
         hasGaps = true
         syncState.dirty.directory = true
         syncState.writeAhead.needsDirectSync = true
@@ -229,15 +229,15 @@ extension Log {
 
     /// The segment's file. `createdPath` is set if the file was created for this write and must not remain empty.
     private func openForWriting(_ index: Int) throws(FileError) -> (file: any File, createdPath: String?) {
-        if segments.segments[index].exists { return (try segments.segments[index].openFile(place), nil) }
-        let path = place.path(segments.segments[index].baseOffset, .log)
+        if segments.segments[index].exists { return (try segments.segments[index].openFile(location), nil) }
+        let path = location.path(segments.segments[index].baseOffset, .log)
         // After a power loss the name of this segment might exist without those of earlier ones, and the log would seem
         // to begin here.
         if !syncState.areNamesDurable {
-            try place.fileSystem.syncDirectory(place.directory)
+            try location.fileSystem.syncDirectory(location.directory)
             syncState.areNamesDurable = true
         }
-        let log = try place.fileSystem.open(path, .replace)
+        let log = try location.fileSystem.open(path, .replace)
         segments.segments[index].log = log
         return (log, index > 0 ? path : nil)
     }
@@ -250,7 +250,7 @@ extension Log {
         do {
             return try body()
         } catch {
-            if let createdPath { try place.fileSystem.removeIfPresent(createdPath) }
+            if let createdPath { try location.fileSystem.removeIfPresent(createdPath) }
             throw error
         }
     }
@@ -273,13 +273,13 @@ extension Log {
             segments.segments[index].hasIndexEntriesToStore || snapshots.isDue && configuration.flushMessages <= 1
         else { return [] }
         let segment = segments.segments[index]
-        let writes = segment.indexWrites(place)
+        let writes = segment.indexWrites(location)
         var targets: [(file: any File, write: IndexWrite)] = []
         for (write, open) in zip(writes, [segment.offsetIndexFile, segment.timeIndexFile, nil]) {
             if let open {
                 targets.append((open, write))
             } else {
-                targets.append((try place.fileSystem.open(write.path, .readWriteCreate), write))
+                targets.append((try location.fileSystem.open(write.path, .readWriteCreate), write))
             }
         }
         segments.segments[index].offsetIndexFile = targets[0].file

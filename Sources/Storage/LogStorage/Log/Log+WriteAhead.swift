@@ -76,7 +76,7 @@ extension Log {
     /// One `fallocate` covers all that the segment has allocated, so most calls do no I/O, and need no open file.
     ///
     /// - Returns: false if the space cannot be reserved. The batches must not be buffered then.
-    public func reserveSpaceForBuffer() -> Bool { segments.active.reserveSpace(upTo: staged[0].end, in: place) }
+    public func reserveSpaceForBuffer() -> Bool { segments.active.reserveSpace(upTo: staged[0].end, in: location) }
 
     /// Completes the next write without touching the file.
     ///
@@ -108,7 +108,7 @@ extension Log {
             return BufferFlush(target: .file(file), patches: buffer.patches)
         }
         if !PlantedBug.flushToClosedFileNotSynced.isOn { syncState.dirty.closedFiles = true }
-        return BufferFlush(target: .closedFile(place, segment: buffer.segment), patches: buffer.patches)
+        return BufferFlush(target: .closedFile(location, segment: buffer.segment), patches: buffer.patches)
     }
 
     private var isFlushPossible: Bool { !buffer.isEmpty && !buffer.isFlushInFlight && failure == nil }
@@ -128,7 +128,7 @@ extension Log {
 
     private func openBufferedSegment() throws(FileError) -> (index: Int, file: any File) {
         let index = bufferedSegmentIndex
-        return (index, try segments.segments[index].openFile(place))
+        return (index, try segments.segments[index].openFile(location))
     }
 
     /// Runs a query while reads of the segments include the buffer.
@@ -171,10 +171,10 @@ extension Segment {
     /// The file has disk space up to this position without any reservation.
     private var endOfLastBlock: Int64 { (writtenSize + Segment.blockSize - 1) / Segment.blockSize * Segment.blockSize }
 
-    fileprivate mutating func reserveSpace(upTo end: Int64, in place: LogLocation) -> Bool {
+    fileprivate mutating func reserveSpace(upTo end: Int64, in location: LogLocation) -> Bool {
         if end <= max(reservedSize, endOfLastBlock) { return true }
         do {
-            try openFile(place).allocate(at: writtenSize, count: allocatedSize - writtenSize)
+            try openFile(location).allocate(at: writtenSize, count: allocatedSize - writtenSize)
         } catch {
             return false
         }

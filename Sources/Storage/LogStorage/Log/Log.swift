@@ -15,7 +15,7 @@ public import MartletRecords
 /// deleting records may move the start past what is synced.
 public final class Log {
     /// The partition's directory.
-    public var directory: String { place.directory }
+    public var directory: String { location.directory }
     public internal(set) var configuration: LogConfiguration
 
     /// The first offset that readers may request. The records from here to `localStartOffset` are only in the `tier`.
@@ -86,7 +86,7 @@ public final class Log {
         cleanedOffset = recovered.cleanedOffset
     }
 
-    var place: LogLocation { segments.place }
+    var location: LogLocation { segments.location }
 
     /// Bytes of all segments, staged ones included.
     public var size: Int64 { segments.size }

@@ -111,7 +111,7 @@ public struct LogJob<Value: Sendable>: Sendable {
     /// Blocks until the disk has done the read.
     public func run() -> LogJobResult<Value> {
         if generation == nil {
-            return LogJobResult(job: self, segments: segments, outcome: .failure(segments.place.unreadable))
+            return LogJobResult(job: self, segments: segments, outcome: .failure(segments.location.unreadable))
         }
         var segments = segments
         do {
@@ -121,7 +121,7 @@ public struct LogJob<Value: Sendable>: Sendable {
             return LogJobResult(job: self, segments: segments, outcome: .failure(error))
         } catch {
             // A blocking read handles every other failure itself.
-            return LogJobResult(job: self, segments: segments, outcome: .failure(segments.place.unreadable))
+            return LogJobResult(job: self, segments: segments, outcome: .failure(segments.location.unreadable))
         }
     }
 }
@@ -170,10 +170,10 @@ extension Log {
                 let position = set.segments[index].writtenSize - missing
                 missing = -position
                 guard position > 0 else { continue }
-                let place = set.place
+                let location = set.location
                 guard
                     let start = try? set.segments[index].start(
-                        place, mode, where: { entry, _ in Int64(entry.position) <= position })
+                        location, mode, where: { entry, _ in Int64(entry.position) <= position })
                 else {
                     if mode == .cached { throw .needsDisk }
                     return max(set.segments[index].baseOffset, localStartOffset)
@@ -240,14 +240,14 @@ extension SegmentSet {
                 index += 1
                 continue
             }
-            switch try segments[index].read(request, hints: hints, place, mode) {
+            switch try segments[index].read(request, hints: hints, location, mode) {
             case .none: index += 1
             case .tooLarge: return .empty
             case .damaged(let offsets): return .corrupt(offsets)
             case .bytes(let range, let nextOffset):
                 let base = segments[index].baseOffset
                 hints.insert(nextOffset, in: base, at: range.upperBound)
-                let file = try segments[index].openLog(place)
+                let file = try segments[index].openLog(location)
                 return .bytes(
                     LogRead(
                         segment: SegmentRef(file: file, baseOffset: base), position: range.lowerBound,

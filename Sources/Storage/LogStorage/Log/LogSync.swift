@@ -43,11 +43,11 @@ public struct LogSync: Sendable {
     /// The path of the active segment's transaction index. It is synced with a producer snapshot, since recovery does
     /// not rebuild what lies before the snapshot.
     let transactionIndex: String?
-    let place: LogLocation
+    let location: LogLocation
 
     /// The directory whose names have to be made durable as well.
     public var directory: String? {
-        isDirectoryDirty || leaderEpochs != nil || transactionChecksums != nil ? place.directory : nil
+        isDirectoryDirty || leaderEpochs != nil || transactionChecksums != nil ? location.directory : nil
     }
 
     /// How many segments have batches or indexes that are not durable.
@@ -60,15 +60,15 @@ public struct LogSync: Sendable {
     /// - Throws: if a write fails, except for lack of space or descriptors.
     public func prepare(forVolumeSync: Bool = false) throws(FileError) -> SyncRemainder {
         var remainder = SyncRemainder()
-        for seal in seals where try !seal.perform(place) { remainder.seals.insert(seal.baseOffset) }
+        for seal in seals where try !seal.perform(location) { remainder.seals.insert(seal.baseOffset) }
         if let leaderEpochs {
             do throws(FileError) {
                 if forVolumeSync {
-                    remainder.hasTemporaryEpochs = try place.writeLeaderEpochsWithoutSync(
+                    remainder.hasTemporaryEpochs = try location.writeLeaderEpochsWithoutSync(
                         leaderEpochs, canBeRebuilt: canRebuildLeaderEpochs)
                 } else {
-                    remainder.hasLeaderEpochs = try !place.fileSystem.replaceUnlessDiskFull(
-                        place.leaderEpochsPath, with: leaderEpochs, sync: true)
+                    remainder.hasLeaderEpochs = try !location.fileSystem.replaceUnlessDiskFull(
+                        location.leaderEpochsPath, with: leaderEpochs, sync: true)
                 }
             } catch {
                 guard error.isTransient else { throw error }
@@ -77,8 +77,8 @@ public struct LogSync: Sendable {
         }
         if let transactionChecksums {
             // The log works without this file; it only helps to notice damage.
-            _ = try place.fileSystem.replaceUnlessDiskFull(
-                "\(place.directory)/\(LogFiles.transactionChecksums)", with: transactionChecksums, sync: true)
+            _ = try location.fileSystem.replaceUnlessDiskFull(
+                "\(location.directory)/\(LogFiles.transactionChecksums)", with: transactionChecksums, sync: true)
         }
         return remainder
     }
@@ -90,7 +90,7 @@ public struct LogSync: Sendable {
         guard remainder.hasTemporaryEpochs else { return }
         remainder.hasTemporaryEpochs = false
         do {
-            try place.renameLeaderEpochs()
+            try location.renameLeaderEpochs()
         } catch {
             guard error.isTransient else { throw error }
             remainder.hasLeaderEpochs = true
@@ -101,11 +101,11 @@ public struct LogSync: Sendable {
     ///
     /// - Throws: if a file cannot be opened or synced. Report it with `Log.syncFailed`.
     public func sync(leaving remainder: SyncRemainder) throws(FileError) {
-        if needsVolumeSync { return try place.fileSystem.volume(of: place.directory).sync() }
+        if needsVolumeSync { return try location.fileSystem.volume(of: location.directory).sync() }
         for file in files { try file.sync() }
-        for seal in seals where !remainder.seals.contains(seal.baseOffset) { try seal.sync(place) }
-        if let transactionIndex { try place.fileSystem.open(transactionIndex, .readWrite).sync() }
-        if let directory, !PlantedBug.namesNotSynced.isOn { try place.fileSystem.syncDirectory(directory) }
+        for seal in seals where !remainder.seals.contains(seal.baseOffset) { try seal.sync(location) }
+        if let transactionIndex { try location.fileSystem.open(transactionIndex, .readWrite).sync() }
+        if let directory, !PlantedBug.namesNotSynced.isOn { try location.fileSystem.syncDirectory(directory) }
     }
 
     /// Writes the snapshots of the producers. Those at the beginning of a segment are needed: once older segments are
@@ -121,8 +121,8 @@ public struct LogSync: Sendable {
         }
         var hasSpace = true
         for snapshot in snapshots {
-            let path = place.path(snapshot.offset, .snapshot)
-            if try !place.fileSystem.replaceUnlessDiskFull(
+            let path = location.path(snapshot.offset, .snapshot)
+            if try !location.fileSystem.replaceUnlessDiskFull(
                 path, with: snapshot.bytes, sync: snapshot.beginsSegment && isSynced)
             {
                 hasSpace = false
@@ -131,7 +131,7 @@ public struct LogSync: Sendable {
         }
         do {
             if isSynced, snapshots.contains(where: \.beginsSegment) {
-                try place.fileSystem.syncDirectory(place.directory)
+                try location.fileSystem.syncDirectory(location.directory)
             }
         } catch {
             guard error.isOutOfDescriptors else { throw error }
@@ -140,7 +140,7 @@ public struct LogSync: Sendable {
         }
         // Keep the older snapshots if a newer one could not be written.
         guard hasSpace else { return }
-        for offset in obsoleteSnapshots { try place.fileSystem.removeIfPresent(place.path(offset, .snapshot)) }
+        for offset in obsoleteSnapshots { try location.fileSystem.removeIfPresent(location.path(offset, .snapshot)) }
     }
 
     /// - Throws: as `prepare`, `sync` and `finish` do. Report it with `Log.syncFailed`.
@@ -159,15 +159,15 @@ struct SegmentSeal: Sendable {
     let indexWrites: [IndexWrite]
 
     /// Returns false if the disk has no space for the indexes, which then keep their old length.
-    func perform(_ place: LogLocation) throws(FileError) -> Bool {
+    func perform(_ location: LogLocation) throws(FileError) -> Bool {
         do {
             // Truncating a file to its own length releases the space reserved behind its end.
-            try place.fileSystem.open(place.path(baseOffset, .log), .readWrite).truncate(to: size)
-            for write in indexWrites { try write.perform(place.fileSystem) }
+            try location.fileSystem.open(location.path(baseOffset, .log), .readWrite).truncate(to: size)
+            for write in indexWrites { try write.perform(location.fileSystem) }
             return true
         } catch {
             guard error.isTransient else { throw error }
-            for write in indexWrites { try rollBack(write, place.fileSystem) }
+            for write in indexWrites { try rollBack(write, location.fileSystem) }
             return false
         }
     }
@@ -181,7 +181,7 @@ struct SegmentSeal: Sendable {
         }
     }
 
-    func sync(_ place: LogLocation) throws(FileError) {
-        for write in indexWrites { try place.fileSystem.open(write.path, .readWrite).sync() }
+    func sync(_ location: LogLocation) throws(FileError) {
+        for write in indexWrites { try location.fileSystem.open(write.path, .readWrite).sync() }
     }
 }

@@ -40,7 +40,7 @@ extension SegmentSet {
         for index in index(containing: offsets.lowerBound)..<segments.count {
             guard segments[index].baseOffset < offsets.upperBound else { break }
             guard segments[index].lastModified >= time else { continue }
-            try segments[index].findMissingTimestamps(place, mode)
+            try segments[index].findMissingTimestamps(location, mode)
             if let first = segments[index].firstOffsetWithoutTimestamp, first < offsets.upperBound {
                 return max(first, offsets.lowerBound)
             }
@@ -55,12 +55,13 @@ extension Segment {
     }
 
     /// Reads the headers of the batches, once after each opening of the segment. No index shows a missing timestamp.
-    mutating func findMissingTimestamps(_ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
+    mutating func findMissingTimestamps(_ location: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
         if areMissingTimestampsKnown { return }
         if mode == .cached { throw .needsDisk }
-        try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
+        try repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
             var walker = BatchWalker(
-                try segment.openLog(place), mode, from: 0, to: segment.writtenSize, expectedOffset: segment.baseOffset,
+                try segment.openLog(location), mode, from: 0, to: segment.writtenSize,
+                expectedOffset: segment.baseOffset,
                 offsetLimit: segment.offsetLimit, skipping: segment.damage)
             while let header = try walker.next() {
                 if header.lacksTimestamp { return segment.trackMissingTimestamp(at: header.baseOffset) }

@@ -56,9 +56,9 @@ extension SegmentSet {
         atOrAfter timestamp: Int64, from start: Int64, _ epochs: LeaderEpochCache, _ mode: ReadMode
     ) throws(ReadFailure) -> TimestampedOffset? {
         for index in index(containing: start)..<segments.count {
-            try segments[index].confirmNewestTime(place, mode)
+            try segments[index].confirmNewestTime(location, mode)
             guard segments[index].maxTimestamp >= timestamp else { continue }
-            guard var found = try segments[index].first(atOrAfter: timestamp, from: start, place, mode) else {
+            guard var found = try segments[index].first(atOrAfter: timestamp, from: start, location, mode) else {
                 continue
             }
             // The epoch in the batch's header is not covered by its checksum.
@@ -84,7 +84,7 @@ extension SegmentSet {
 
     private mutating func firstRecord(from offset: Int64, _ mode: ReadMode) throws(ReadFailure) -> DataRecord? {
         for index in index(containing: offset)..<segments.count {
-            if let found = try segments[index].firstRecord(from: offset, place, mode) { return found }
+            if let found = try segments[index].firstRecord(from: offset, location, mode) { return found }
         }
         return nil
     }
@@ -93,10 +93,10 @@ extension SegmentSet {
     fileprivate mutating func maxTimestamp(from start: Int64, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
         let first = index(containing: start)
         var largest: Int64 = -1
-        for index in first..<segments.count { try segments[index].confirmNewestTime(place, mode) }
+        for index in first..<segments.count { try segments[index].confirmNewestTime(location, mode) }
         for segment in segments[(first + 1)...] { largest = max(largest, segment.maxTimestamp) }
         if segments[first].maxTimestamp > largest {
-            largest = max(largest, try segments[first].maxTimestamp(from: start, place, mode))
+            largest = max(largest, try segments[first].maxTimestamp(from: start, location, mode))
         }
         return largest < 0 ? nil : largest
     }
@@ -104,37 +104,37 @@ extension SegmentSet {
 
 extension Segment {
     fileprivate mutating func first(
-        atOrAfter timestamp: Int64, from start: Int64, _ place: LogLocation, _ mode: ReadMode
+        atOrAfter timestamp: Int64, from start: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> TimestampedOffset? {
-        try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
-            try segment.firstKnown(atOrAfter: timestamp, from: start, place, mode)
+        try repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
+            try segment.firstKnown(atOrAfter: timestamp, from: start, location, mode)
         }
     }
 
     /// The largest timestamp of the records from `start` on, -1 where none has any.
     fileprivate mutating func maxTimestamp(
-        from start: Int64, _ place: LogLocation, _ mode: ReadMode
+        from start: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> Int64 {
         if start <= baseOffset { return maxTimestamp }
-        return try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
-            try segment.maxKnownTimestamp(from: start, place, mode)
+        return try repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
+            try segment.maxKnownTimestamp(from: start, location, mode)
         }
     }
 
     fileprivate mutating func firstRecord(
-        from offset: Int64, _ place: LogLocation, _ mode: ReadMode
+        from offset: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> DataRecord? {
-        try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
-            try segment.firstKnownRecord(from: offset, place, mode)
+        try repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
+            try segment.firstKnownRecord(from: offset, location, mode)
         }
     }
 
     private mutating func firstKnown(
-        atOrAfter timestamp: Int64, from start: Int64, _ place: LogLocation, _ mode: ReadMode
+        atOrAfter timestamp: Int64, from start: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> TimestampedOffset? {
-        let from = max(start, try lowestOffset(atOrAfter: timestamp, place, mode))
-        guard let first = try locate(from, place, mode) else { return nil }
-        let file = try openLog(place)
+        let from = max(start, try lowestOffset(atOrAfter: timestamp, location, mode))
+        guard let first = try locate(from, location, mode) else { return nil }
+        let file = try openLog(location)
         var walker = BatchWalker(
             file, mode, from: first.position, to: writtenSize, expectedOffset: first.header.baseOffset,
             offsetLimit: offsetLimit, skipping: damage)
@@ -153,29 +153,29 @@ extension Segment {
     /// A damaged entry may name a later batch that also has its timestamp. So the entry in front of it is compared with
     /// its batch too, and the search begins there.
     private mutating func lowestOffset(
-        atOrAfter timestamp: Int64, _ place: LogLocation, _ mode: ReadMode
+        atOrAfter timestamp: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> Int64 {
         let index = timeIndex
-        let found = try index.floor({ () throws(ReadFailure) in try openTimeIndex(place) }, mode) {
+        let found = try index.floor({ () throws(ReadFailure) in try openTimeIndex(location) }, mode) {
             $0.timestamp <= timestamp
         }
         guard let found else { return baseOffset }
-        try check(found.entry, place, mode)
+        try check(found.entry, location, mode)
         guard found.index > 0 else { return baseOffset }
         let before = try index.entry(
-            at: found.index - 1, { () throws(ReadFailure) in try openTimeIndex(place) }, mode)
+            at: found.index - 1, { () throws(ReadFailure) in try openTimeIndex(location) }, mode)
         guard before.timestamp < found.entry.timestamp, before.relativeOffset < found.entry.relativeOffset else {
             throw .badIndex
         }
-        try check(before, place, mode)
+        try check(before, location, mode)
         return baseOffset + Int64(before.relativeOffset)
     }
 
     private mutating func firstKnownRecord(
-        from offset: Int64, _ place: LogLocation, _ mode: ReadMode
+        from offset: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> DataRecord? {
-        guard let first = try locate(offset, place, mode) else { return nil }
-        let file = try openLog(place)
+        guard let first = try locate(offset, location, mode) else { return nil }
+        let file = try openLog(location)
         var walker = BatchWalker(
             file, mode, from: first.position, to: writtenSize, expectedOffset: first.header.baseOffset,
             offsetLimit: offsetLimit, skipping: damage)
@@ -193,15 +193,15 @@ extension Segment {
     /// Needed if the log starts inside this segment: the segment's largest timestamp may belong to a record before
     /// `start`.
     private mutating func maxKnownTimestamp(
-        from start: Int64, _ place: LogLocation, _ mode: ReadMode
+        from start: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> Int64 {
-        guard let first = try locate(start, place, mode) else { return -1 }
-        if let newest = try locate(maxTimestampOffset, place, mode)?.header, newest.baseOffset >= start,
+        guard let first = try locate(start, location, mode) else { return -1 }
+        if let newest = try locate(maxTimestampOffset, location, mode)?.header, newest.baseOffset >= start,
             newest.maxTimestamp == maxTimestamp
         {
             return maxTimestamp
         }
-        let file = try openLog(place)
+        let file = try openLog(location)
         var walker = BatchWalker(
             file, mode, from: first.position, to: writtenSize, expectedOffset: first.header.baseOffset,
             offsetLimit: offsetLimit, skipping: damage)
@@ -237,9 +237,9 @@ extension SegmentSet {
     /// Confirms the `retentionTimestamp` of the oldest segments, up to the first one that retention by time would keep.
     mutating func confirmTimes(before limit: Int64, _ mode: ReadMode) throws(ReadFailure) {
         for index in segments.indices {
-            if segments[index].isSealed { try segments[index].confirmNewestTime(place, mode) }
+            if segments[index].isSealed { try segments[index].confirmNewestTime(location, mode) }
             if segments[index].maxTimestamp < limit, segments[index].lastModified >= limit {
-                try segments[index].findMissingTimestamps(place, mode)
+                try segments[index].findMissingTimestamps(location, mode)
             }
             if segments[index].retentionTimestamp >= limit { return }
         }
@@ -249,27 +249,27 @@ extension SegmentSet {
 extension Segment {
     /// Compares `maxTimestamp` with the batches, once after each opening of the segment. After a clean stop it comes
     /// from the last entry of the time index, which may be damaged or missing.
-    mutating func confirmNewestTime(_ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
+    mutating func confirmNewestTime(_ location: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
         if isNewestTimeConfirmed { return }
         if mode == .cached { throw .needsDisk }
-        try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
+        try repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
             if segment.isNewestTimeConfirmed { return }
-            try segment.confirmNewestTime(upTo: segment.writtenSize, place, mode)
+            try segment.confirmNewestTime(upTo: segment.writtenSize, location, mode)
         }
     }
 
     /// Throws `badIndex` if a batch in front of `limit` has a larger timestamp than the last entry, or the entry a
     /// wrong one.
-    mutating func confirmNewestTime(upTo limit: Int64, _ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
+    mutating func confirmNewestTime(upTo limit: Int64, _ location: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
         var start = Start(position: 0, expectedOffset: baseOffset)
         if let last = timeIndex.last {
-            try check(last, place, mode)
-            if let found = try locate(maxTimestampOffset, place, mode) {
+            try check(last, location, mode)
+            if let found = try locate(maxTimestampOffset, location, mode) {
                 start = Start(position: found.position, expectedOffset: found.header.baseOffset)
             }
         }
         var walker = BatchWalker(
-            try openLog(place), mode, from: start.position, to: writtenSize, expectedOffset: start.expectedOffset,
+            try openLog(location), mode, from: start.position, to: writtenSize, expectedOffset: start.expectedOffset,
             offsetLimit: offsetLimit, skipping: damage)
         while walker.position < limit, let header = try walker.next() {
             if header.recordCount > 0, header.maxTimestamp > maxTimestamp { throw .badIndex }
@@ -278,12 +278,12 @@ extension Segment {
     }
 
     /// Throws `badIndex` unless a batch ends where the entry says and has the largest timestamp that it says.
-    mutating func check(_ entry: TimeIndexEntry, _ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
+    mutating func check(_ entry: TimeIndexEntry, _ location: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
         let offset = baseOffset + Int64(entry.relativeOffset)
         if damage.contains(where: { $0.offsets.contains(offset) }) { return }
         // The batch is staged and not written yet.
         if writtenSize < size, offset == maxTimestampOffset { return }
-        guard let header = try locate(offset, place, mode)?.header, header.lastOffset == offset,
+        guard let header = try locate(offset, location, mode)?.header, header.lastOffset == offset,
             header.maxTimestamp == entry.timestamp
         else { throw .badIndex }
     }

@@ -71,8 +71,8 @@ public struct BufferFlush: Sendable {
     public func perform() throws(FileError) {
         switch target {
         case .file(let file): try file.writeAll(patches)
-        case .closedFile(let place, let segment):
-            try place.fileSystem.open(place.path(segment, .log), .readWrite).writeAll(patches)
+        case .closedFile(let location, let segment):
+            try location.fileSystem.open(location.path(segment, .log), .readWrite).writeAll(patches)
         }
     }
 }

@@ -172,8 +172,8 @@ struct ProducerState: Sendable {
     mutating func restore(_ entry: ProducerEntry, producerID: Int64) {
         entries[producerID] = entry
         guard let start = entry.transactionStart else { return }
-        let place = openTransactions.partitionPoint { $0.firstOffset > start }
-        openTransactions.insert(OpenTransaction(firstOffset: start, producerID: producerID), at: place)
+        let index = openTransactions.partitionPoint { $0.firstOffset > start }
+        openTransactions.insert(OpenTransaction(firstOffset: start, producerID: producerID), at: index)
     }
 }
 

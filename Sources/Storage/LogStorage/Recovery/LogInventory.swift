@@ -23,9 +23,9 @@ struct LogInventory {
     /// Base offsets of incomplete replacement segments, with `.cleaned` names.
     private var unfinished: Set<Int64> = []
 
-    init(_ place: LogLocation) throws(ReadFailure) {
+    init(_ location: LogLocation) throws(ReadFailure) {
         do {
-            for name in try place.fileSystem.list(place.directory) { add(name) }
+            for name in try location.fileSystem.list(location.directory) { add(name) }
         } catch {
             throw .file(error)
         }

@@ -8,7 +8,7 @@ import MartletRecords
 extension LogRecoverer {
     /// Cuts the log at `position` of a segment. The bytes behind are kept under another name.
     mutating func cut(_ index: Int, at position: Int64, _ offset: Int64) throws(ReadFailure) {
-        let file = try segments[index].openLog(place)
+        let file = try segments[index].openLog(location)
         let end = segments[index].writtenSize
         let next = try Segment.nextBatch(in: file, from: position + 1, to: end, offsets: offset..<Int64.max)
         var hasValidBatchBehind = next != nil
@@ -38,7 +38,7 @@ extension LogRecoverer {
     /// Renames a whole segment's log file to the `.cut` name, and removes its indexes.
     func setAside(segment base: Int64) throws(ReadFailure) {
         try disk { () throws(FileError) in
-            try place.fileSystem.rename(place.path(base, .log), to: LogFiles.cutPath(place.directory, base))
+            try location.fileSystem.rename(location.path(base, .log), to: LogFiles.cutPath(location.directory, base))
         }
         try remove(segment: base)
     }
@@ -46,7 +46,7 @@ extension LogRecoverer {
     /// Copies the bytes to be cut off into a file of their own, unless all of them are zero. Returns the name of the
     /// file.
     func keepCut(_ file: any File, _ range: Range<Int64>, _ offset: Int64) throws(ReadFailure) -> String? {
-        let path = LogFiles.cutPath(place.directory, offset)
+        let path = LogFiles.cutPath(location.directory, offset)
         let window = MutableBuffer(uninitializedCount: BatchWalker.contentWindow)
         var target: (any File)?
         var position = range.lowerBound
@@ -57,7 +57,7 @@ extension LogRecoverer {
             guard count > 0 else { break }
             let bytes = UnsafeRawBufferPointer(rebasing: part[..<count])
             if target == nil, bytes.contains(where: { $0 != 0 }) {
-                target = try disk { () throws(FileError) in try place.fileSystem.open(path, .replace) }
+                target = try disk { () throws(FileError) in try location.fileSystem.open(path, .replace) }
             }
             if let target {
                 try disk { () throws(FileError) in try target.writeAll([bytes], at: position - range.lowerBound) }
@@ -67,7 +67,7 @@ extension LogRecoverer {
         if let target {
             try disk { () throws(FileError) in
                 try target.sync()
-                try place.fileSystem.syncDirectory(place.directory)
+                try location.fileSystem.syncDirectory(location.directory)
             }
         }
         return target == nil ? nil : path.split(separator: "/").last.map(String.init)
@@ -87,7 +87,9 @@ extension LogRecoverer {
         segments[index].isSealed = true
         segments[index].addTimeIndexEntry()
         var next = Segment(baseOffset: segments[index].nextOffset, createdAt: now)
-        try disk { () throws(FileError) in _ = try place.fileSystem.open(place.path(next.baseOffset, .log), .replace) }
+        try disk { () throws(FileError) in
+            _ = try location.fileSystem.open(location.path(next.baseOffset, .log), .replace)
+        }
         next.exists = true
         segments.append(next)
         hasChanged = true
@@ -114,7 +116,7 @@ extension LogRecoverer {
             {
                 try storeTransactions(of: index)
                 let staysUnindexed = isLastSegmentUnindexed && segments.count == 1 && segments[index].isSmall
-                if !staysUnindexed { try disk { () throws(FileError) in try segments[index].storeIndexes(place) } }
+                if !staysUnindexed { try disk { () throws(FileError) in try segments[index].storeIndexes(location) } }
                 segments[index].hasBadIndexes = false
             }
             // The last process may have cut the last segment at the recovery point, and ended before it synced that.
@@ -133,24 +135,24 @@ extension LogRecoverer {
         if defersSync {
             deferredSync = hasTemporaryEpochs ? .filesAndLeaderEpochs : .files
         } else {
-            try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
+            try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         }
     }
 
     /// Returns whether the epochs are in a temporary file, which gets its name after the deferred sync.
     private func storeEpochs() throws(FileError) -> Bool {
-        let path = place.leaderEpochsPath
+        let path = location.leaderEpochsPath
         let bytes = epochs.encode()
-        guard try place.fileSystem.readAll(path) == bytes else {
-            if defersSync { return try place.writeLeaderEpochsWithoutSync(bytes) }
-            try place.fileSystem.replace(path, with: bytes, sync: true)
+        guard try location.fileSystem.readAll(path) == bytes else {
+            if defersSync { return try location.writeLeaderEpochsWithoutSync(bytes) }
+            try location.fileSystem.replace(path, with: bytes, sync: true)
             return false
         }
         // A file that was written in place may not be synced. Until the recovery point has passed the start of its last epoch,
         // it is written again, for the reason that `makeDurable` gives.
         let lastEpochStart = epochs.latest?.startOffset ?? segments[0].baseOffset
         guard recoveryPoint <= lastEpochStart else { return false }
-        let file = try place.fileSystem.open(path, .readWrite)
+        let file = try location.fileSystem.open(path, .readWrite)
         try file.writeAll(bytes, at: 0)
         if !defersSync { try file.sync() }
         return false
@@ -159,7 +161,7 @@ extension LogRecoverer {
     /// Syncs a segment, after writing the bytes again that may not be on the disk. After a failed sync the kernel
     /// counts their pages as clean: they can be read from memory, but another sync would not write them.
     mutating func makeDurable(_ index: Int, defersSync: Bool = false) throws(ReadFailure) {
-        let file = try segments[index].openLog(place)
+        let file = try segments[index].openLog(location)
         let start = segments[index].verified.end
         let end = segments[index].writtenSize
         try disk { () throws(FileError) in

@@ -60,12 +60,12 @@ extension LogRecoverer {
             // `store` writes and syncs the segment once more, as it does every segment behind the recovery point. That
             // is harmless, and rare: the log must have rolled before its recovery point first moved.
             try makeDurable(0)
-            try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
+            try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         }
         try storeTransactions(before: index)
         let bytes = ProducerSnapshot.encode(producers)
         try disk { () throws(FileError) in
-            try place.fileSystem.replace(place.path(offset, .snapshot), with: bytes, sync: true)
+            try location.fileSystem.replace(location.path(offset, .snapshot), with: bytes, sync: true)
         }
         guard !isKnown else { return }
         snapshotOffsets.append(offset)
@@ -73,7 +73,7 @@ extension LogRecoverer {
     }
 
     private mutating func rebuild(_ index: Int) throws(ReadFailure) {
-        try segments[index].rebuildIndexes(place, indexInterval: configuration.indexIntervalBytes)
+        try segments[index].rebuildIndexes(location, indexInterval: configuration.indexIntervalBytes)
         for range in segments[index].damage { reportDamage(range) }
         segments[index].hasBadIndexes = false
         hasChanged = true
@@ -148,7 +148,7 @@ extension LogRecoverer {
         segment.storedAbortedTransactions = min(segment.storedAbortedTransactions, kept.count)
         if !segment.hasBadIndexes, segment.baseOffset < replayedTo,
             let start = try? segment.keepIndexes(
-                endingBefore: replayedTo, isClean: isClean, place)
+                endingBefore: replayedTo, isClean: isClean, location)
         {
             segment.size = start.position
             segment.nextOffset = start.expectedOffset
@@ -159,7 +159,7 @@ extension LogRecoverer {
     }
 
     mutating func firstHeader(_ index: Int) throws(ReadFailure) -> RecordBatchHeader? {
-        let file = try segments[index].openLog(place)
+        let file = try segments[index].openLog(location)
         var walker = BatchWalker(
             file, .blocking, from: 0, to: segments[index].writtenSize, expectedOffset: segments[index].baseOffset)
         return try? walker.next()
@@ -168,7 +168,7 @@ extension LogRecoverer {
     private mutating func walk(
         _ index: Int, from position: Int64, _ expectedOffset: Int64, offsetLimit: Int64
     ) throws(ReadFailure) {
-        let file = try segments[index].openLog(place)
+        let file = try segments[index].openLog(location)
         // A batch that reaches into the next segment comes from a reverted roll, or has a damaged header: its checksum
         // is compared as well.
         let checksFrom = isClean ? Int64.max : min(recoveryPoint, offsetLimit)
@@ -255,7 +255,7 @@ extension LogRecoverer {
         let next = index + 1 < segments.count ? segments[index + 1].baseOffset : nil
         let range = try segments[index].examineDamage(
             at: position, expectedOffset: expectedOffset, limit: min(next ?? .max, segments[index].reach),
-            end: next ?? recoveryPoint, place)
+            end: next ?? recoveryPoint, location)
         reportDamage(range)
         // For epochs that began within the damage, the file is the only source.
         for entry in storedEpochs.entries where range.offsets.contains(entry.startOffset) {
@@ -286,14 +286,14 @@ extension Segment {
     /// Keeps the index entries of batches that end before `offset`. Reading then begins at the last of these batches.
     /// Throws `badIndex` if an entry is damaged.
     fileprivate mutating func keepIndexes(
-        endingBefore offset: Int64, isClean: Bool, _ place: LogLocation
+        endingBefore offset: Int64, isClean: Bool, _ location: LogLocation
     ) throws(ReadFailure) -> Start {
         let base = baseOffset
         if isClean, offsetIndex.last.map({ base + Int64($0.relativeOffset) < offset }) ?? true {
-            return try keepWholeIndexes(place)
+            return try keepWholeIndexes(location)
         }
-        let offsetFile = try openOffsetIndex(place)
-        let timeFile = try openTimeIndex(place)
+        let offsetFile = try openOffsetIndex(location)
+        let timeFile = try openTimeIndex(location)
         let index = offsetIndex
         guard
             let found = try index.floor({ offsetFile }, .blocking, where: { base + Int64($0.relativeOffset) < offset })
@@ -302,7 +302,7 @@ extension Segment {
             return Start(position: 0, expectedOffset: base)
         }
         if !isClean { try checkRising(index, found.index, offsetFile) }
-        let start = try start(place, .blocking) { entry, _ in entry.relativeOffset <= found.entry.relativeOffset }
+        let start = try start(location, .blocking) { entry, _ in entry.relativeOffset <= found.entry.relativeOffset }
         guard start.position == Int64(found.entry.position) else { throw .badIndex }
         let times = timeIndex
         let time = try times.floor({ timeFile }, .blocking) { $0.relativeOffset <= found.entry.relativeOffset }
@@ -310,16 +310,16 @@ extension Segment {
         timeIndex = SparseIndex(storedCount: time.map { $0.index + 1 } ?? 0, last: time?.entry)
         maxTimestamp = time?.entry.timestamp ?? -1
         maxTimestampOffset = time.map { base + Int64($0.entry.relativeOffset) } ?? -1
-        try confirmNewestTime(upTo: start.position, place, .blocking)
+        try confirmNewestTime(upTo: start.position, location, .blocking)
         bytesSinceIndexEntry = 0
         return start
     }
 
     /// After a clean stop the index files are complete, and only the batches behind the last entry have to be read.
-    private mutating func keepWholeIndexes(_ place: LogLocation) throws(ReadFailure) -> Start {
+    private mutating func keepWholeIndexes(_ location: LogLocation) throws(ReadFailure) -> Start {
         bytesSinceIndexEntry = 0
-        let start = try start(place, .blocking) { _, _ in true }
-        try confirmNewestTime(upTo: start.position, place, .blocking)
+        let start = try start(location, .blocking) { _, _ in true }
+        try confirmNewestTime(upTo: start.position, location, .blocking)
         return start
     }
 

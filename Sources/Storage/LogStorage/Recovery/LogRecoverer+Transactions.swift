@@ -6,8 +6,8 @@ extension LogRecoverer {
     mutating func openTransactionIndex(of segment: inout Segment, isThere: Bool) throws(ReadFailure) {
         let known = transactionChecksums.entries[segment.baseOffset]
         guard isThere || known != nil else { return }
-        let path = place.path(segment.baseOffset, .transactionIndex)
-        let bytes = try disk { () throws(FileError) in try place.fileSystem.readAll(path) }
+        let path = location.path(segment.baseOffset, .transactionIndex)
+        let bytes = try disk { () throws(FileError) in try location.fileSystem.readAll(path) }
         // Zeros that a power loss has left would read as an aborted transaction of producer 0.
         let lowestMarker = max(segment.baseOffset, 1)
         if let transactions = AbortedTransaction.decode(bytes ?? []), known?.matches(transactions) ?? true,
@@ -30,17 +30,17 @@ extension LogRecoverer {
             try storeTransactions(of: index)
         }
         transactionsStoredBefore = end
-        try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
+        try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
     }
 
     /// Writes the transaction index of a segment whose batches were read, and syncs the file (not its name). The old
     /// file may list transactions whose markers were cut off, and which ended differently since.
     mutating func storeTransactions(of index: Int) throws(ReadFailure) {
-        let write = segments[index].transactionIndexWrite(place)
+        let write = segments[index].transactionIndexWrite(location)
         let count = segments[index].abortedTransactions.count
         try disk { () throws(FileError) in
-            if count == 0 { return try place.fileSystem.removeIfPresent(write.path) }
-            let file = try place.fileSystem.open(write.path, .readWriteCreate)
+            if count == 0 { return try location.fileSystem.removeIfPresent(write.path) }
+            let file = try location.fileSystem.open(write.path, .readWriteCreate)
             try write.perform(on: file)
             try file.sync()
         }
@@ -49,12 +49,12 @@ extension LogRecoverer {
 
     /// Reads the checksums of the transaction indexes. Without them the indexes are believed as they are.
     mutating func loadTransactionChecksums() throws(ReadFailure) {
-        let path = "\(place.directory)/\(LogFiles.transactionChecksums)"
-        guard let bytes = try disk({ () throws(FileError) in try place.fileSystem.readAll(path) }) else { return }
+        let path = "\(location.directory)/\(LogFiles.transactionChecksums)"
+        guard let bytes = try disk({ () throws(FileError) in try location.fileSystem.readAll(path) }) else { return }
         if let known = TransactionChecksums.decode(bytes) {
             transactionChecksums = known
         } else {
-            try disk { () throws(FileError) in try place.fileSystem.removeIfPresent(path) }
+            try disk { () throws(FileError) in try location.fileSystem.removeIfPresent(path) }
             events.append(.fileRebuilt(name: LogFiles.transactionChecksums))
         }
     }
@@ -63,10 +63,10 @@ extension LogRecoverer {
     func storeTransactionChecksums() throws(ReadFailure) {
         let checksums = TransactionChecksums(segments)
         if checksums == transactionChecksums { return }
-        let path = "\(place.directory)/\(LogFiles.transactionChecksums)"
+        let path = "\(location.directory)/\(LogFiles.transactionChecksums)"
         try disk { () throws(FileError) in
-            try place.fileSystem.replace(path, with: checksums.encode(), sync: true)
-            try place.fileSystem.syncDirectory(place.directory)
+            try location.fileSystem.replace(path, with: checksums.encode(), sync: true)
+            try location.fileSystem.syncDirectory(location.directory)
         }
     }
 }

@@ -20,7 +20,7 @@ struct CheckpointedStart {
 ///    batch.
 /// 5. Write the indexes and small files, and sync them.
 struct LogRecoverer {
-    let place: LogLocation
+    let location: LogLocation
     let configuration: LogConfiguration
     let now: Int64
     var events: [LogEvent] = []
@@ -64,11 +64,11 @@ struct LogRecoverer {
     var isLastSegmentUnindexed = false
 
     init(
-        place: LogLocation, configuration: LogConfiguration, now: Int64, wasCleanShutdown: Bool, defersSync: Bool,
+        location: LogLocation, configuration: LogConfiguration, now: Int64, wasCleanShutdown: Bool, defersSync: Bool,
         events: [LogEvent] = []
     ) {
         self.defersSync = defersSync
-        self.place = place
+        self.location = location
         self.configuration = configuration
         self.now = now
         self.wasCleanShutdown = wasCleanShutdown
@@ -100,7 +100,7 @@ struct LogRecoverer {
         return RecoveredLog(
             configuration: configuration, logStartOffset: logStart, logEndOffset: end, syncedOffset: end,
             events: events,
-            segments: SegmentSet(place: place, segments: segments), producers: producers, epochs: epochs,
+            segments: SegmentSet(location: location, segments: segments), producers: producers, epochs: epochs,
             snapshotOffsets: snapshotOffsets, hasGaps: hasGaps, deferredSync: deferredSync)
     }
 
@@ -125,7 +125,7 @@ struct LogRecoverer {
     /// end earlier.
     private mutating func beginAgain() {
         var next = LogRecoverer(
-            place: place, configuration: configuration, now: now, wasCleanShutdown: wasCleanShutdown,
+            location: location, configuration: configuration, now: now, wasCleanShutdown: wasCleanShutdown,
             defersSync: defersSync,
             events: events.filter { if case .damaged = $0 { false } else { true } })
         next.isClean = isClean
@@ -169,16 +169,17 @@ extension LogRecoverer {
         let inventory = try recoverReplacements()
         if inventory.leftovers.isEmpty { return inventory }
         for name in inventory.leftovers {
-            try disk { () throws(FileError) in try place.fileSystem.removeIfPresent("\(place.directory)/\(name)") }
+            try disk { () throws(FileError) in try location.fileSystem.removeIfPresent("\(location.directory)/\(name)")
+            }
             if !name.hasSuffix(LogFiles.deletedSuffix) { events.append(.leftoverRemoved(name: name)) }
         }
         hasChanged = true
-        return try LogInventory(place)
+        return try LogInventory(location)
     }
 
     func remove(segment base: Int64) throws(ReadFailure) {
         for kind in LogFiles.Kind.allCases where kind != .snapshot {
-            try disk { () throws(FileError) in try place.fileSystem.removeIfPresent(place.path(base, kind)) }
+            try disk { () throws(FileError) in try location.fileSystem.removeIfPresent(location.path(base, kind)) }
         }
     }
 
@@ -208,10 +209,10 @@ extension LogRecoverer {
     /// hole would be taken for the end of the log. The snapshots of the producers are made durable first.
     private mutating func dropSegments(before start: Int64) throws(ReadFailure) {
         guard segments.count > 1, segments[1].baseOffset <= start else { return }
-        try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
+        try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         while segments.count > 1, segments[1].baseOffset <= start {
             try remove(segment: segments[0].baseOffset)
-            try disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
+            try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
             segments.removeFirst()
             hasChanged = true
         }
@@ -220,7 +221,7 @@ extension LogRecoverer {
     private mutating func openSegment(_ base: Int64, _ inventory: LogInventory) throws(ReadFailure) -> Segment {
         var segment = Segment(baseOffset: base, createdAt: now)
         segment.exists = true
-        let status = try disk { () throws(FileError) in try place.fileSystem.status(place.path(base, .log)) }
+        let status = try disk { () throws(FileError) in try location.fileSystem.status(location.path(base, .log)) }
         if let status {
             segment.size = status.size
             segment.createdAt = status.modified
@@ -254,8 +255,8 @@ extension LogRecoverer {
     }
 
     private func openIndexes(of segment: inout Segment) throws(ReadFailure) {
-        let offsetFile = try segment.openOffsetIndex(place)
-        let timeFile = try segment.openTimeIndex(place)
+        let offsetFile = try segment.openOffsetIndex(location)
+        let timeFile = try segment.openTimeIndex(location)
         defer { segment.closeIndexes() }
         segment.offsetIndex = try SparseIndex(reading: offsetFile)
         segment.timeIndex = try SparseIndex(reading: timeFile)
@@ -272,7 +273,7 @@ extension LogRecoverer {
     /// to that batch is handled elsewhere.
     private func checkNewestTime(_ entry: TimeIndexEntry, of segment: inout Segment) throws(ReadFailure) {
         do {
-            try segment.check(entry, place, .blocking)
+            try segment.check(entry, location, .blocking)
         } catch .damaged {
             return
         }
@@ -311,7 +312,9 @@ extension LogRecoverer {
         replayedTo = segments[0].baseOffset
         for offset in inventory.snapshots.reversed()
         where (offset <= recoveryPoint || isClean) && offset <= transactionsLostFrom {
-            let bytes = try disk { () throws(FileError) in try place.fileSystem.readAll(place.path(offset, .snapshot)) }
+            let bytes = try disk { () throws(FileError) in
+                try location.fileSystem.readAll(location.path(offset, .snapshot))
+            }
             if let state = (bytes ?? []).withUnsafeBytes({ ProducerSnapshot.decode($0) }) {
                 // In front of a lost index, compaction may have removed the marker of a transaction that was open here.
                 if transactionsLostFrom < .max, offset > replayedTo, !state.openTransactions.isEmpty { continue }
@@ -325,13 +328,13 @@ extension LogRecoverer {
     }
 
     mutating func remove(snapshot offset: Int64) throws(ReadFailure) {
-        try disk { () throws(FileError) in try place.fileSystem.removeIfPresent(place.path(offset, .snapshot)) }
+        try disk { () throws(FileError) in try location.fileSystem.removeIfPresent(location.path(offset, .snapshot)) }
         snapshotOffsets.removeAll { $0 == offset }
     }
 
     /// Reads the leader epochs' file, for the epochs that began before the batches to be read again.
     private mutating func loadEpochs() throws(ReadFailure) {
-        let bytes = try disk { () throws(FileError) in try place.fileSystem.readAll(place.leaderEpochsPath) }
+        let bytes = try disk { () throws(FileError) in try location.fileSystem.readAll(location.leaderEpochsPath) }
         if let bytes, let known = LeaderEpochCache.decode(bytes) {
             epochs = known
             storedEpochs = known

@@ -18,10 +18,10 @@ public enum LogRecovery {
         directory: String, fileSystem: any FileSystem, configuration: LogConfiguration, wasCleanShutdown: Bool,
         recoveryPoint: Int64?, logStartOffset: Int64?, isStartKnown: Bool = true, now: Int64, defersSync: Bool = false
     ) throws(FileError) -> RecoveredLog {
-        let place = LogLocation(directory: directory, fileSystem: fileSystem)
+        let location = LogLocation(directory: directory, fileSystem: fileSystem)
         let start = CheckpointedStart(offset: logStartOffset, isKnown: isStartKnown)
         var recoverer = LogRecoverer(
-            place: place, configuration: configuration, now: now, wasCleanShutdown: wasCleanShutdown,
+            location: location, configuration: configuration, now: now, wasCleanShutdown: wasCleanShutdown,
             defersSync: defersSync)
         if wasCleanShutdown {
             do {
@@ -30,7 +30,7 @@ public enum LogRecovery {
                 throw error
             } catch {
                 recoverer = LogRecoverer(
-                    place: place, configuration: configuration, now: now, wasCleanShutdown: true,
+                    location: location, configuration: configuration, now: now, wasCleanShutdown: true,
                     defersSync: defersSync, events: recoverer.events)
             }
         }
@@ -40,7 +40,7 @@ public enum LogRecovery {
             throw error
         } catch {
             // Recovery handles every other failure itself.
-            throw place.unreadable
+            throw location.unreadable
         }
     }
 
@@ -50,10 +50,10 @@ public enum LogRecovery {
     public static func emptyLog(
         in directory: String, fileSystem: any FileSystem, configuration: LogConfiguration, now: Int64
     ) -> RecoveredLog {
-        let place = LogLocation(directory: directory, fileSystem: fileSystem)
+        let location = LogLocation(directory: directory, fileSystem: fileSystem)
         return RecoveredLog(
             configuration: configuration, logStartOffset: 0, logEndOffset: 0, syncedOffset: 0, events: [],
-            segments: SegmentSet(place: place, segments: [Segment(baseOffset: 0, createdAt: now)]),
+            segments: SegmentSet(location: location, segments: [Segment(baseOffset: 0, createdAt: now)]),
             producers: ProducerState(),
             epochs: LeaderEpochCache(), snapshotOffsets: [])
     }
@@ -68,7 +68,7 @@ public enum LogRecovery {
         let isSynced = !PlantedBug.recoveredLogsNotSynced.isOn
         if isSynced { try volume.sync() }
         let unnamed = logs.filter { $0.deferredSync == .filesAndLeaderEpochs }
-        for log in unnamed { try log.segments.place.renameLeaderEpochs() }
+        for log in unnamed { try log.segments.location.renameLeaderEpochs() }
         if isSynced, !unnamed.isEmpty { try volume.sync() }
     }
 }

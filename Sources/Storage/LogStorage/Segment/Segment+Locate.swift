@@ -13,17 +13,17 @@ extension Segment {
 
     /// The first batch that ends at or after `offset`; nil if the written part has none.
     mutating func locate(
-        _ offset: Int64, _ place: LogLocation, _ mode: ReadMode
+        _ offset: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> (position: Int64, header: RecordBatchHeader)? {
-        try search(offset, place, mode).found
+        try search(offset, location, mode).found
     }
 
     /// What `locate` finds, and the position of the batch in front of it; nil if that one was not read.
     mutating func search(
-        _ offset: Int64, _ place: LogLocation, _ mode: ReadMode
+        _ offset: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> (found: (position: Int64, header: RecordBatchHeader)?, before: Int64?) {
-        let file = try openLog(place)
-        let start = try start(place, mode) { entry, base in base + Int64(entry.relativeOffset) <= offset }
+        let file = try openLog(location)
+        let start = try start(location, mode) { entry, base in base + Int64(entry.relativeOffset) <= offset }
         if let header = start.header, header.lastOffset >= offset { return ((start.position, header), nil) }
         var walker = BatchWalker(
             file, mode, from: start.position, to: writtenSize, expectedOffset: start.expectedOffset,
@@ -47,10 +47,10 @@ extension Segment {
     /// behind which no offset is lower than `expectedOffset`. If the first batch reaches past `limit`, its end is
     /// returned as well.
     mutating func boundary(
-        atOrBefore limit: Int64, from start: Int64, expectedOffset: Int64, _ place: LogLocation, _ mode: ReadMode
+        atOrBefore limit: Int64, from start: Int64, expectedOffset: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> (position: Int64, nextOffset: Int64, firstBatchEnd: Int64?) {
-        let file = try openLog(place)
-        let nearest = try self.start(place, mode) { entry, _ in Int64(entry.position) <= limit }
+        let file = try openLog(location)
+        let nearest = try self.start(location, mode) { entry, _ in Int64(entry.position) <= limit }
         let from = max(nearest.position, start)
         var walker = BatchWalker(
             file, mode, from: from, to: writtenSize,
@@ -72,12 +72,12 @@ extension Segment {
     /// The batch of the last index entry that satisfies `isBelow`, or the first batch of the segment. Throws `badIndex`
     /// unless the batch at the entry's position ends with the entry's offset.
     mutating func start(
-        _ place: LogLocation, _ mode: ReadMode, where isBelow: (OffsetIndexEntry, _ base: Int64) -> Bool
+        _ location: LogLocation, _ mode: ReadMode, where isBelow: (OffsetIndexEntry, _ base: Int64) -> Bool
     ) throws(ReadFailure) -> Start {
         let base = baseOffset
         let origin = Start(position: 0, expectedOffset: base)
         let index = offsetIndex
-        let found = try index.floor({ () throws(ReadFailure) in try openOffsetIndex(place) }, mode) {
+        let found = try index.floor({ () throws(ReadFailure) in try openOffsetIndex(location) }, mode) {
             isBelow($0, base)
         }
         guard let entry = found?.entry else { return origin }
@@ -85,7 +85,7 @@ extension Segment {
             // The entry belongs to a batch that is staged and not written yet; that is no damage.
             guard Int64(entry.position) < size else { throw .badIndex }
             let written = writtenSize
-            return try start(place, mode) { candidate, base in
+            return try start(location, mode) { candidate, base in
                 isBelow(candidate, base) && Int64(candidate.position) < written
             }
         }
@@ -93,7 +93,7 @@ extension Segment {
             return Start(position: Int64(entry.position), expectedOffset: base)
         }
         var walker = BatchWalker(
-            try openLog(place), mode, from: Int64(entry.position), to: writtenSize, expectedOffset: base,
+            try openLog(location), mode, from: Int64(entry.position), to: writtenSize, expectedOffset: base,
             offsetLimit: offsetLimit)
         let header: RecordBatchHeader?
         do {

@@ -27,28 +27,28 @@ enum SegmentRead {
 extension Segment {
     /// Plans a read of whole batches, of which all checksums have been compared.
     mutating func read(
-        _ request: ReadRequest, hints: PositionHints, _ place: LogLocation, _ mode: ReadMode
+        _ request: ReadRequest, hints: PositionHints, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> SegmentRead {
-        try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
-            try segment.readKnown(request, hints, place, mode)
+        try repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
+            try segment.readKnown(request, hints, location, mode)
         }
     }
 
     private mutating func readKnown(
-        _ request: ReadRequest, _ hints: PositionHints, _ place: LogLocation, _ mode: ReadMode
+        _ request: ReadRequest, _ hints: PositionHints, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> SegmentRead {
         if let range = damage.first(where: { $0.offsets.contains(request.offset) }) { return .damaged(range.offsets) }
-        guard let found = try find(request.offset, hints, request.epochs, place, mode) else { return .none }
+        guard let found = try find(request.offset, hints, request.epochs, location, mode) else { return .none }
         let start = found.position
-        let limit = try find(request.upTo, hints, request.epochs, place, mode)
+        let limit = try find(request.upTo, hints, request.epochs, location, mode)
         let bound = limit?.position ?? writtenSize
         var first = found.header
         if first == nil, bound - start > Int64(request.maximumBytes) {
-            first = try header(of: found, endingBy: bound, place, mode)
+            first = try header(of: found, endingBy: bound, location, mode)
         }
         guard bound > start else {
             // The batch claims to end past the bound. That is believed only if its checksum is right.
-            try verify(start..<(start + 1), request.epochs, place, mode)
+            try verify(start..<(start + 1), request.epochs, location, mode)
             return .none
         }
         var end = bound
@@ -64,7 +64,7 @@ extension Segment {
         } else if bound - start > Int64(request.maximumBytes) {
             let boundary = try boundary(
                 atOrBefore: start + Int64(request.maximumBytes), from: start, expectedOffset: found.expectedOffset,
-                place, mode)
+                location, mode)
             end = boundary.position
             if end <= start {
                 guard request.atLeastOneBatch, let first = boundary.firstBatchEnd else { return .tooLarge }
@@ -72,7 +72,7 @@ extension Segment {
             }
             if end < bound { nextOffset = boundary.nextOffset } else { end = bound }
         }
-        try verify(start..<end, request.epochs, place, mode)
+        try verify(start..<end, request.epochs, location, mode)
         if let range = damage.first(where: { $0.positions.overlaps(start..<end) }) {
             if range.positions.lowerBound <= start { return .damaged(range.offsets) }
             end = range.positions.lowerBound
@@ -83,15 +83,15 @@ extension Segment {
 
     /// The header of the batch that begins at a place, if it is the expected one; nil if a walk has to find out.
     private mutating func header(
-        of place: Start, endingBy bound: Int64, _ files: LogLocation, _ mode: ReadMode
+        of start: Start, endingBy bound: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> RecordBatchHeader? {
-        let file = try openLog(files)
+        let file = try openLog(location)
         return try withUnsafeTemporaryAllocation(
             byteCount: RecordBatchHeader.size, alignment: 8
         ) { (buffer) throws(ReadFailure) in
-            guard try file.read(into: buffer, at: place.position, mode) == buffer.count,
+            guard try file.read(into: buffer, at: start.position, mode) == buffer.count,
                 let header = RecordBatchHeader(plausible: UnsafeRawBufferPointer(buffer)),
-                header.baseOffset == place.expectedOffset, Int64(header.totalSize) <= bound - place.position
+                header.baseOffset == start.expectedOffset, Int64(header.totalSize) <= bound - start.position
             else { return nil }
             return header
         }
@@ -103,7 +103,7 @@ extension Segment {
     /// If no batch contains the offset, the batch in front of the gap may have a damaged last offset: so its checksum
     /// is compared.
     private mutating func find(
-        _ offset: Int64, _ hints: PositionHints, _ epochs: LeaderEpochCache, _ place: LogLocation, _ mode: ReadMode
+        _ offset: Int64, _ hints: PositionHints, _ epochs: LeaderEpochCache, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> Start? {
         if offset <= baseOffset {
             return Start(position: start(of: baseOffset, at: 0), expectedOffset: baseOffset)
@@ -112,9 +112,9 @@ extension Segment {
         if let position = hints.position(of: offset, in: baseOffset) {
             return Start(position: start(of: offset, at: position), expectedOffset: offset)
         }
-        let (found, before) = try search(offset, place, mode)
+        let (found, before) = try search(offset, location, mode)
         if let before, found?.header.baseOffset ?? .max > offset {
-            try verify(before..<(before + 1), epochs, place, mode)
+            try verify(before..<(before + 1), epochs, location, mode)
         }
         return found.map { Start(position: $0.position, expectedOffset: $0.header.baseOffset, header: $0.header) }
     }

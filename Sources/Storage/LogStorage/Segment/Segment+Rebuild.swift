@@ -5,24 +5,24 @@ extension Segment {
     /// Calls `body` until it succeeds. When it meets damage, the damaged range is recorded, so that the next call skips
     /// it; when an index does not fit the log, the indexes are rebuilt. Both need the disk.
     mutating func repairingAsNeeded<Value>(
-        _ place: LogLocation, _ mode: ReadMode, _ body: (inout Segment) throws(ReadFailure) -> Value
+        _ location: LogLocation, _ mode: ReadMode, _ body: (inout Segment) throws(ReadFailure) -> Value
     ) throws(ReadFailure) -> Value {
         while true {
             do {
                 return try body(&self)
             } catch .damaged(let position, let expectedOffset) {
                 if mode == .cached { throw .needsDisk }
-                try examineDamage(at: position, expectedOffset: expectedOffset, place)
+                try examineDamage(at: position, expectedOffset: expectedOffset, location)
             } catch .badIndex {
                 if mode == .cached { throw .needsDisk }
-                try rebuildIndexes(place)
+                try rebuildIndexes(location)
             }
         }
     }
 
     /// Rebuilds the indexes from the log file. The indexes of the active segment are only dropped from this copy, since
     /// the log appends to them meanwhile.
-    mutating func rebuildIndexes(_ place: LogLocation, indexInterval: Int = 4096) throws(ReadFailure) {
+    mutating func rebuildIndexes(_ location: LogLocation, indexInterval: Int = 4096) throws(ReadFailure) {
         closeIndexes()
         offsetIndex = SparseIndex()
         timeIndex = SparseIndex()
@@ -30,10 +30,10 @@ extension Segment {
         var fresh = Segment(baseOffset: baseOffset, createdAt: createdAt)
         while true {
             do {
-                try walk(place, into: &fresh, indexInterval)
+                try walk(location, into: &fresh, indexInterval)
                 break
             } catch .damaged(let position, let expectedOffset) {
-                try examineDamage(at: position, expectedOffset: expectedOffset, place)
+                try examineDamage(at: position, expectedOffset: expectedOffset, location)
                 fresh = Segment(baseOffset: baseOffset, createdAt: createdAt)
             }
         }
@@ -44,17 +44,17 @@ extension Segment {
         maxTimestampOffset = fresh.maxTimestampOffset
         isNewestTimeConfirmed = true
         do {
-            try storeIndexes(place)
+            try storeIndexes(location)
         } catch {
             throw .file(error)
         }
     }
 
     private mutating func walk(
-        _ place: LogLocation, into fresh: inout Segment, _ indexInterval: Int
+        _ location: LogLocation, into fresh: inout Segment, _ indexInterval: Int
     ) throws(ReadFailure) {
         var walker = BatchWalker(
-            try openLog(place), .blocking, from: 0, to: writtenSize, expectedOffset: baseOffset,
+            try openLog(location), .blocking, from: 0, to: writtenSize, expectedOffset: baseOffset,
             offsetLimit: offsetLimit, skipping: damage)
         while let header = try walker.next() {
             fresh.add(header, at: walker.batchPosition, indexInterval: indexInterval)
@@ -62,8 +62,8 @@ extension Segment {
     }
 
     /// Brings the index files to exactly what memory says.
-    mutating func storeIndexes(_ place: LogLocation) throws(FileError) {
-        for write in indexWrites(place) { try write.perform(place.fileSystem) }
+    mutating func storeIndexes(_ location: LogLocation) throws(FileError) {
+        for write in indexWrites(location) { try write.perform(location.fileSystem) }
         offsetIndex.stored(offsetIndex.pending.count)
         timeIndex.stored(timeIndex.pending.count)
         storedAbortedTransactions = abortedTransactions.count
@@ -76,26 +76,26 @@ extension Segment {
     }
 
     /// What is still to be written into the transaction index, which is cut to its exact length as well.
-    func transactionIndexWrite(_ place: LogLocation) -> IndexWrite {
+    func transactionIndexWrite(_ location: LogLocation) -> IndexWrite {
         IndexWrite(
-            path: place.path(baseOffset, .transactionIndex),
+            path: location.path(baseOffset, .transactionIndex),
             position: Int64(storedAbortedTransactions * AbortedTransaction.size),
             bytes: AbortedTransaction.encode(abortedTransactions.dropFirst(storedAbortedTransactions)))
     }
 
     /// What is still to be written into the index files, each of which is cut to its exact length as well.
-    func indexWrites(_ place: LogLocation) -> [IndexWrite] {
+    func indexWrites(_ location: LogLocation) -> [IndexWrite] {
         var writes = [
             IndexWrite(
-                path: place.path(baseOffset, .offsetIndex), position: offsetIndex.storedSize,
+                path: location.path(baseOffset, .offsetIndex), position: offsetIndex.storedSize,
                 bytes: offsetIndex.encodePending(offsetIndex.pending.count)),
             IndexWrite(
-                path: place.path(baseOffset, .timeIndex), position: timeIndex.storedSize,
+                path: location.path(baseOffset, .timeIndex), position: timeIndex.storedSize,
                 bytes: timeIndex.encodePending(timeIndex.pending.count)),
         ]
         // Entries that were stored before the segment was sealed are not synced yet.
         if storedAbortedTransactions < abortedTransactions.count || needsSealing && !abortedTransactions.isEmpty {
-            writes.append(transactionIndexWrite(place))
+            writes.append(transactionIndexWrite(location))
         }
         return writes
     }

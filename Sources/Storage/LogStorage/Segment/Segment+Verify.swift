@@ -12,25 +12,25 @@ extension Segment {
     /// Compares the checksums of all batches in the range that were not compared yet, and their leader epochs, which
     /// the checksums do not cover. Throws `damaged` at the first bad batch.
     mutating func verify(
-        _ positions: Range<Int64>, _ epochs: LeaderEpochCache, _ place: LogLocation, _ mode: ReadMode
+        _ positions: Range<Int64>, _ epochs: LeaderEpochCache, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) {
         let blocks = verified.missing(in: positions)
         guard let first = blocks.first else { return }
         if mode == .cached, verified.end - first * VerifiedBlocks.blockSize > Segment.inlineBytes { throw .needsDisk }
         for block in blocks {
-            try verify(block, epochs, place, mode)
+            try verify(block, epochs, location, mode)
             verified.insert(block)
         }
     }
 
     private mutating func verify(
-        _ block: Int64, _ epochs: LeaderEpochCache, _ place: LogLocation, _ mode: ReadMode
+        _ block: Int64, _ epochs: LeaderEpochCache, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) {
         let first = block * VerifiedBlocks.blockSize
         let end = min(first + VerifiedBlocks.blockSize, verified.end)
-        let start = try start(place, mode) { entry, _ in Int64(entry.position) <= first }
+        let start = try start(location, mode) { entry, _ in Int64(entry.position) <= first }
         var walker = BatchWalker(
-            try openLog(place), mode, from: start.position, to: writtenSize, expectedOffset: start.expectedOffset,
+            try openLog(location), mode, from: start.position, to: writtenSize, expectedOffset: start.expectedOffset,
             offsetLimit: offsetLimit, skipping: damage, window: BatchWalker.contentWindow)
         while walker.position < end, let header = try walker.next() {
             if walker.batchPosition >= end { return }
@@ -50,11 +50,11 @@ extension Segment {
     ///   - end: the end of the offsets that are damaged if no batch follows; nil is the segment's end.
     @discardableResult
     mutating func examineDamage(
-        at position: Int64, expectedOffset: Int64, limit: Int64? = nil, end: Int64? = nil, _ place: LogLocation
+        at position: Int64, expectedOffset: Int64, limit: Int64? = nil, end: Int64? = nil, _ location: LogLocation
     ) throws(ReadFailure) -> DamagedRange {
         let limit = limit ?? nextOffset
         let end = end ?? nextOffset
-        let file = try openLog(place)
+        let file = try openLog(location)
         let first = try Segment.wholeBatch(in: file, at: position, to: writtenSize)
         let offsets = expectedOffset..<max(limit, expectedOffset)
         var start = position + Int64(first?.totalSize ?? 1)

@@ -184,32 +184,32 @@ extension Segment {
     }
 
     /// The segment's file, which is opened if it is closed.
-    mutating func openFile(_ place: LogLocation) throws(FileError) -> any File {
+    mutating func openFile(_ location: LogLocation) throws(FileError) -> any File {
         if let log { return log }
-        let file = try place.fileSystem.open(place.path(baseOffset, .log), .readWrite)
+        let file = try location.fileSystem.open(location.path(baseOffset, .log), .readWrite)
         log = file
         return file
     }
 
     /// As `openFile`, for a read.
-    mutating func openLog(_ place: LogLocation) throws(ReadFailure) -> any File {
+    mutating func openLog(_ location: LogLocation) throws(ReadFailure) -> any File {
         do {
-            return try openFile(place)
+            return try openFile(location)
         } catch {
             throw .file(error)
         }
     }
 
-    mutating func openOffsetIndex(_ place: LogLocation) throws(ReadFailure) -> any File {
+    mutating func openOffsetIndex(_ location: LogLocation) throws(ReadFailure) -> any File {
         if let offsetIndexFile { return offsetIndexFile }
-        let file = try place.open(baseOffset, .offsetIndex, .readWrite)
+        let file = try location.open(baseOffset, .offsetIndex, .readWrite)
         offsetIndexFile = file
         return file
     }
 
-    mutating func openTimeIndex(_ place: LogLocation) throws(ReadFailure) -> any File {
+    mutating func openTimeIndex(_ location: LogLocation) throws(ReadFailure) -> any File {
         if let timeIndexFile { return timeIndexFile }
-        let file = try place.open(baseOffset, .timeIndex, .readWrite)
+        let file = try location.open(baseOffset, .timeIndex, .readWrite)
         timeIndexFile = file
         return file
     }

@@ -4,7 +4,7 @@ import MartletFiles
 ///
 /// A value: a copy of it serves queries on the blocking pool while the log changes its own.
 struct SegmentSet: Sendable {
-    let place: LogLocation
+    let location: LogLocation
     var segments: [Segment]
     var hints = PositionHints()
 

@@ -18,10 +18,10 @@ struct SparseIndexEntry<Key: FixedWidthInteger & Sendable>: Sendable, Equatable 
         value = UInt32(bigEndian: bytes.loadUnaligned(fromByteOffset: MemoryLayout<Key>.size, as: UInt32.self))
     }
 
-    /// - Parameter place: has space for `size` bytes.
-    func store(at place: UnsafeMutableRawPointer) {
-        place.storeBytes(of: key.bigEndian, as: Key.self)
-        place.storeBytes(of: value.bigEndian, toByteOffset: MemoryLayout<Key>.size, as: UInt32.self)
+    /// - Parameter destination: has space for `size` bytes.
+    func store(at destination: UnsafeMutableRawPointer) {
+        destination.storeBytes(of: key.bigEndian, as: Key.self)
+        destination.storeBytes(of: value.bigEndian, toByteOffset: MemoryLayout<Key>.size, as: UInt32.self)
     }
 }
 
@@ -128,7 +128,7 @@ extension SparseIndex {
         return try floorInFile(try file(), mode, where: isBelow)
     }
 
-    /// The entry at a place below `count`.
+    /// The entry at an index below `count`.
     func entry(
         at index: Int, _ file: () throws(ReadFailure) -> any File, _ mode: ReadMode
     ) throws(ReadFailure) -> Entry {

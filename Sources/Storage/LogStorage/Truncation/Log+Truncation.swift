@@ -33,7 +33,7 @@ extension Log {
         cleanedOffset = min(cleanedOffset, cut.end)
         epochs.truncate(from: cut.end)
         return LogTruncation(
-            change: .cut(cut), place: place, configuration: configuration, recoveryPoint: recoveryPoint,
+            change: .cut(cut), location: location, configuration: configuration, recoveryPoint: recoveryPoint,
             logStartOffset: localStartOffset, now: now)
     }
 
@@ -44,7 +44,7 @@ extension Log {
     public func beginRestart(at offset: Int64, after summary: LogSummary? = nil, now: Int64) -> LogTruncation {
         precondition(isIdle, "the files of a log are removed while nothing else uses them")
         precondition(offset >= 0, "offsets begin at 0")
-        let restart = LogRestart(offset: offset, summary: summary, place: place)
+        let restart = LogRestart(offset: offset, summary: summary, location: location)
         // What this replica has deleted may have been other records than those that the bucket has at these offsets:
         //
         // 1. A leader deletes the records before offset 2000, and dies. The bucket ends at 1000.
@@ -55,7 +55,7 @@ extension Log {
         cleanedOffset = 0
         isTruncating = true
         return LogTruncation(
-            change: .restart(restart), place: place, configuration: configuration,
+            change: .restart(restart), location: location, configuration: configuration,
             recoveryPoint: offset, logStartOffset: offset, now: now)
     }
 
@@ -69,7 +69,8 @@ extension Log {
         generation += 1
         return LogTruncation(
             change: .repair(repair, size: segments.segments[index].writtenSize, snapshots: snapshots.offsets),
-            place: place, configuration: configuration, recoveryPoint: recoveryPoint, logStartOffset: localStartOffset,
+            location: location, configuration: configuration, recoveryPoint: recoveryPoint,
+            logStartOffset: localStartOffset,
             now: now)
     }
 

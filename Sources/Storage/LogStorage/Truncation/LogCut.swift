@@ -18,9 +18,9 @@ extension SegmentSet {
             return LogCut(end: offset, segment: segments[0].baseOffset, position: 0)
         }
         let index = index(containing: offset - 1)
-        let place = place
-        let found = try segments[index].repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
-            try segment.end(before: offset, place, mode)
+        let location = location
+        let found = try segments[index].repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
+            try segment.end(before: offset, location, mode)
         }
         return LogCut(end: found.nextOffset, segment: segments[index].baseOffset, position: found.position)
     }
@@ -29,14 +29,14 @@ extension SegmentSet {
 extension Segment {
     /// Where the last batch ends that lies wholly before `offset`, and the offset that follows it.
     fileprivate mutating func end(
-        before offset: Int64, _ place: LogLocation, _ mode: ReadMode
+        before offset: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> (position: Int64, nextOffset: Int64) {
-        var start = try start(place, mode) { entry, base in base + Int64(entry.relativeOffset) < offset }
+        var start = try start(location, mode) { entry, base in base + Int64(entry.relativeOffset) < offset }
         if damage.contains(where: { $0.positions.contains(start.position) }) {
             start = Start(position: 0, expectedOffset: baseOffset)
         }
         var walker = BatchWalker(
-            try openLog(place), mode, from: start.position, to: writtenSize, expectedOffset: start.expectedOffset,
+            try openLog(location), mode, from: start.position, to: writtenSize, expectedOffset: start.expectedOffset,
             offsetLimit: offsetLimit, skipping: damage)
         var end = (position: start.position, nextOffset: start.expectedOffset)
         while let header = try walker.next(), header.lastOffset < offset {

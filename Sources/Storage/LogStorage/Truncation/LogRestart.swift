@@ -11,41 +11,41 @@ import MartletFiles
 struct LogRestart: Sendable {
     let offset: Int64
     let summary: LogSummary?
-    let place: LogLocation
+    let location: LogLocation
 
-    private var marker: String { LogFiles.restartPath(place.directory, offset) }
+    private var marker: String { LogFiles.restartPath(location.directory, offset) }
 
     func announce() throws(FileError) {
         if let summary {
-            try place.fileSystem.replace(marker, with: summary.encoded, sync: true)
+            try location.fileSystem.replace(marker, with: summary.encoded, sync: true)
         } else {
-            _ = try place.fileSystem.open(marker, .replace)
+            _ = try location.fileSystem.open(marker, .replace)
         }
-        try place.fileSystem.syncDirectory(place.directory)
+        try location.fileSystem.syncDirectory(location.directory)
     }
 
     func perform() throws(FileError) {
-        for name in try place.fileSystem.list(place.directory) where LogRestart.isRemoved(name) {
-            try place.fileSystem.removeIfPresent("\(place.directory)/\(name)")
+        for name in try location.fileSystem.list(location.directory) where LogRestart.isRemoved(name) {
+            try location.fileSystem.removeIfPresent("\(location.directory)/\(name)")
         }
         // The new segment must not exist beside old ones.
-        try place.fileSystem.syncDirectory(place.directory)
-        _ = try place.fileSystem.open(place.path(offset, .log), .replace)
+        try location.fileSystem.syncDirectory(location.directory)
+        _ = try location.fileSystem.open(location.path(offset, .log), .replace)
         if let summary { try store(summary) }
-        try place.fileSystem.syncDirectory(place.directory)
+        try location.fileSystem.syncDirectory(location.directory)
         try withdraw()
     }
 
     private func store(_ summary: LogSummary) throws(FileError) {
         let snapshot = ProducerSnapshot.encode(summary.producers)
-        try place.fileSystem.replace(place.path(offset, .snapshot), with: snapshot, sync: true)
-        let epochsPath = "\(place.directory)/\(LogFiles.leaderEpochCheckpoint)"
-        try place.fileSystem.replace(epochsPath, with: summary.epochs.encode(), sync: true)
+        try location.fileSystem.replace(location.path(offset, .snapshot), with: snapshot, sync: true)
+        let epochsPath = "\(location.directory)/\(LogFiles.leaderEpochCheckpoint)"
+        try location.fileSystem.replace(epochsPath, with: summary.epochs.encode(), sync: true)
     }
 
     func withdraw() throws(FileError) {
-        try place.fileSystem.removeIfPresent(marker)
-        try place.fileSystem.syncDirectory(place.directory)
+        try location.fileSystem.removeIfPresent(marker)
+        try location.fileSystem.syncDirectory(location.directory)
     }
 
     private static func isRemoved(_ name: String) -> Bool {
@@ -61,9 +61,9 @@ extension LogRecoverer {
     ) throws(ReadFailure) -> LogInventory {
         if inventory.restarts.isEmpty { return inventory }
         for offset in inventory.restarts {
-            let path = LogFiles.restartPath(place.directory, offset)
-            let content = try disk { () throws(FileError) in try place.fileSystem.readAll(path) }
-            let restart = LogRestart(offset: offset, summary: content.flatMap(LogSummary.decode), place: place)
+            let path = LogFiles.restartPath(location.directory, offset)
+            let content = try disk { () throws(FileError) in try location.fileSystem.readAll(path) }
+            let restart = LogRestart(offset: offset, summary: content.flatMap(LogSummary.decode), location: location)
             if recoveryPoint ?? offset == offset {
                 try disk { () throws(FileError) in try restart.perform() }
                 events.append(.restarted(offset: offset))
@@ -72,6 +72,6 @@ extension LogRecoverer {
                 try disk { () throws(FileError) in try restart.withdraw() }
             }
         }
-        return try LogInventory(place)
+        return try LogInventory(location)
     }
 }

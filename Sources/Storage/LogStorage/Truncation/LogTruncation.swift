@@ -15,7 +15,7 @@ public struct LogTruncation: Sendable {
     }
 
     let change: Change
-    let place: LogLocation
+    let location: LogLocation
     let configuration: LogConfiguration
     /// Everything below this offset is durable.
     let recoveryPoint: Int64
@@ -48,29 +48,29 @@ public struct LogTruncation: Sendable {
             } catch .file(let error) {
                 throw error
             } catch {
-                throw place.unreadable
+                throw location.unreadable
             }
-        case .repair: try place.fileSystem.syncDirectory(place.directory)
+        case .repair: try location.fileSystem.syncDirectory(location.directory)
         case .restart(let restart):
             try restart.perform()
             return RecoveredLog(after: restart, configuration, now: now)
         }
         return try LogRecovery.recover(
-            directory: place.directory, fileSystem: place.fileSystem, configuration: configuration,
+            directory: location.directory, fileSystem: location.fileSystem, configuration: configuration,
             wasCleanShutdown: false, recoveryPoint: recoveryPoint, logStartOffset: logStartOffset, now: now)
     }
 
     /// Removes the later segments, the newest first, so that a crash leaves no hole, and then the end of the last one.
     private func perform(_ cut: LogCut) throws(ReadFailure) {
         var recoverer = LogRecoverer(
-            place: place, configuration: configuration, now: now, wasCleanShutdown: false, defersSync: false)
+            location: location, configuration: configuration, now: now, wasCleanShutdown: false, defersSync: false)
         let inventory = try recoverer.recoverReplacements()
         for snapshot in inventory.snapshots where snapshot > cut.end { try recoverer.remove(snapshot: snapshot) }
         for base in inventory.segments.reversed() where base > cut.segment {
             try keepsCutRecords ? recoverer.setAside(segment: base) : recoverer.remove(segment: base)
-            try recoverer.disk { () throws(FileError) in try place.fileSystem.syncDirectory(place.directory) }
+            try recoverer.disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         }
-        let file = try place.open(cut.segment, .log, .readWrite)
+        let file = try location.open(cut.segment, .log, .readWrite)
         if keepsCutRecords {
             let size = try recoverer.disk(file.size)
             _ = try recoverer.keepCut(file, cut.position..<max(size, cut.position), cut.end)
@@ -78,7 +78,7 @@ public struct LogTruncation: Sendable {
         try recoverer.disk { () throws(FileError) in
             try file.truncate(to: cut.position)
             try file.sync()
-            try place.fileSystem.syncDirectory(place.directory)
+            try location.fileSystem.syncDirectory(location.directory)
         }
     }
 }
@@ -88,7 +88,7 @@ extension RecoveredLog {
     init(after restart: LogRestart, _ configuration: LogConfiguration, now: Int64) {
         let offset = restart.offset
         let summary = restart.summary ?? LogSummary()
-        let segments = SegmentSet(place: restart.place, segments: [Segment(baseOffset: offset, createdAt: now)])
+        let segments = SegmentSet(location: restart.location, segments: [Segment(baseOffset: offset, createdAt: now)])
         self.init(
             configuration: configuration, logStartOffset: offset, logEndOffset: offset, syncedOffset: offset,
             events: [], segments: segments, producers: summary.producers, epochs: summary.epochs,

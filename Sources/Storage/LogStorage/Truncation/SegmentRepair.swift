@@ -7,7 +7,7 @@ import MartletRecords
 /// The new file has a temporary name, which recovery removes, until `Log.beginReplacement` has it take the place of the
 /// old one. So the log never has less than before, wherever a crash interrupts this.
 public struct SegmentRepair: Sendable {
-    private let place: LogLocation
+    private let location: LogLocation
     let baseOffset: Int64
     private let damage: DamagedRange
     private let epochs: LeaderEpochCache
@@ -30,7 +30,7 @@ public struct SegmentRepair: Sendable {
         // The file does not have the damaged batches' neighbours yet.
         guard damage.positions.upperBound <= log.storedSize(of: segment) else { return nil }
         self.damage = damage
-        place = log.place
+        location = log.location
         epochs = log.epochs
         generation = log.generation
         mayHaveGaps = log.isCompacted
@@ -45,7 +45,7 @@ public struct SegmentRepair: Sendable {
     /// Whether the new file has all batches.
     public var isComplete: Bool { nextOffset >= offsets.upperBound }
 
-    private var path: String { place.path(baseOffset, .log, LogFiles.temporarySuffix) }
+    private var path: String { location.path(baseOffset, .log, LogFiles.temporarySuffix) }
 
     /// Stores what another replica has returned for a fetch from `nextOffset`.
     ///
@@ -54,7 +54,7 @@ public struct SegmentRepair: Sendable {
     /// - Throws: if the repaired file cannot be written.
     public mutating func store(_ records: UnsafeRawBufferPointer) throws(FileError) -> Bool {
         let isFirst = position == damage.positions.lowerBound
-        let file = try place.fileSystem.open(path, isFirst ? .replace : .readWrite)
+        let file = try location.fileSystem.open(path, isFirst ? .replace : .readWrite)
         let fetchOffset = nextOffset
         var batches = RecordBatches(records)
         while !isComplete, let batch = try? batches.next() {
@@ -103,8 +103,8 @@ public struct SegmentRepair: Sendable {
     private var shift: Int64 { position - damage.positions.upperBound }
 
     private func copy(_ positions: Range<Int64>, to file: any File, shift: Int64) throws(FileError) {
-        let old = try place.fileSystem.open(place.path(baseOffset, .log), .read)
-        guard try old.copy(positions, to: file, shift: shift) == positions.upperBound else { throw place.unreadable }
+        let old = try location.fileSystem.open(location.path(baseOffset, .log), .read)
+        guard try old.copy(positions, to: file, shift: shift) == positions.upperBound else { throw location.unreadable }
     }
 
     /// Gives the new file the segment's name. What was derived from the old file goes first, so that recovery rebuilds
@@ -114,19 +114,19 @@ public struct SegmentRepair: Sendable {
     ///   - size: bytes of the old file now.
     ///   - snapshots: the offsets of the log's producer snapshots. Those behind the damage may lack its batches.
     func replace(size: Int64, snapshots: [Int64]) throws(FileError) {
-        let file = try place.fileSystem.open(path, .readWrite)
+        let file = try location.fileSystem.open(path, .readWrite)
         try copy(knownSize..<size, to: file, shift: shift)
         try file.sync()
         for offset in snapshots where offset > offsets.lowerBound {
-            try place.fileSystem.removeIfPresent(place.path(offset, .snapshot))
+            try location.fileSystem.removeIfPresent(location.path(offset, .snapshot))
         }
         for index in [LogFiles.Kind.offsetIndex, .timeIndex] {
-            try place.fileSystem.removeIfPresent(place.path(baseOffset, index))
+            try location.fileSystem.removeIfPresent(location.path(baseOffset, index))
         }
-        try place.fileSystem.syncDirectory(place.directory)
-        try place.fileSystem.rename(path, to: place.path(baseOffset, .log))
+        try location.fileSystem.syncDirectory(location.directory)
+        try location.fileSystem.rename(path, to: location.path(baseOffset, .log))
     }
 
     /// Removes the new file. If that fails, the next recovery does it.
-    public func abandon() { try? place.fileSystem.removeIfPresent(path) }
+    public func abandon() { try? location.fileSystem.removeIfPresent(path) }
 }

@@ -44,8 +44,8 @@ public struct PartitionEnvironment: Sendable {
     /// and does not say of which topic, which is taken for this topic's.
     func directory(of id: TopicPartition, topicID: UUID) -> DirectoryIndex? {
         let found = directories.map { $0.partitions[id] }
-        let place = found.firstIndex { $0 == .some(topicID) } ?? found.firstIndex { $0 == .some(.none) }
-        return place.map { DirectoryIndex($0) }
+        let index = found.firstIndex { $0 == .some(topicID) } ?? found.firstIndex { $0 == .some(.none) }
+        return index.map { DirectoryIndex($0) }
     }
 
     /// The shard that owns the partition.

@@ -87,20 +87,22 @@ final class PartitionRemover {
 
     /// Renames the directories of many partitions together: they need one sync then, and leave threads of the pool to
     /// others.
-    private func renameMore(in place: DirectoryIndex) {
-        guard !isRenaming.contains(place), let waiting = renames[place], !waiting.isEmpty else { return }
+    private func renameMore(in directoryIndex: DirectoryIndex) {
+        guard !isRenaming.contains(directoryIndex), let waiting = renames[directoryIndex], !waiting.isEmpty else {
+            return
+        }
         let removals = Array(waiting.prefix(PartitionRemover.largestRename))
-        renames[place] = Array(waiting.dropFirst(removals.count))
-        isRenaming.insert(place)
-        let directory = resources.environment.directories[place.rawValue].directory
+        renames[directoryIndex] = Array(waiting.dropFirst(removals.count))
+        isRenaming.insert(directoryIndex)
+        let directory = resources.environment.directories[directoryIndex.rawValue].directory
         // The same partition can be removed again before its first directory is.
         let names = removals.map { (name: $0.partition.name, token: UUID.random(using: &random)) }
         resources.runOnPool({ directory.putOutOfUse(names) }) { [self] outcomes in
-            isRenaming.remove(place)
+            isRenaming.remove(directoryIndex)
             for (removal, outcome) in zip(removals, outcomes) { removeLater(removal, outcome, in: directory) }
-            resources.directoryManager(of: place).mailbox.post(.release(names.map(\.name)))
+            resources.directoryManager(of: directoryIndex).mailbox.post(.release(names.map(\.name)))
             for removal in removals { end(removal.partition) }
-            renameMore(in: place)
+            renameMore(in: directoryIndex)
         }
     }
 

@@ -22,10 +22,10 @@ struct Arrivals {
 
     mutating func add(_ due: MonotonicTime, _ socket: PolledSocket) {
         moments.append((due, socket))
-        var place = moments.count - 1
-        while place > 0, moments[place].due < moments[(place - 1) / 2].due {
-            moments.swapAt(place, (place - 1) / 2)
-            place = (place - 1) / 2
+        var index = moments.count - 1
+        while index > 0, moments[index].due < moments[(index - 1) / 2].due {
+            moments.swapAt(index, (index - 1) / 2)
+            index = (index - 1) / 2
         }
     }
 
@@ -40,16 +40,16 @@ struct Arrivals {
     private mutating func removeFirst() {
         moments.swapAt(0, moments.count - 1)
         moments.removeLast()
-        var place = 0
+        var index = 0
         while true {
-            var least = place
-            for child in 2 * place + 1...2 * place + 2
+            var least = index
+            for child in 2 * index + 1...2 * index + 2
             where child < moments.count && moments[child].due < moments[least].due {
                 least = child
             }
-            if least == place { return }
-            moments.swapAt(place, least)
-            place = least
+            if least == index { return }
+            moments.swapAt(index, least)
+            index = least
         }
     }
 }

@@ -48,13 +48,13 @@ struct GroupTimeline {
 
     private func rebalances(_ history: GroupHistory) -> String {
         let starts = history.events.filter { $0.kind == Kind.started }
-        guard let place = history.events.lastIndex(where: { $0.kind == Kind.started }) else {
+        guard let index = history.events.lastIndex(where: { $0.kind == Kind.started }) else {
             return "The history has no rebalance.\n" + refusals(history)
         }
-        let last = history.events[place]
+        let last = history.events[index]
         let cause = last.member.map { " (\($0.whereabouts))" } ?? ""
         var text = "The last rebalance began at \(Instant.text(last.time)): \(last.reason.printable)\(cause)."
-        if let end = history.events[place...].first(where: { $0.kind == Kind.ended }) {
+        if let end = history.events[index...].first(where: { $0.kind == Kind.ended }) {
             text += " It took \(Waiting.text(max(0, end.time &- last.time)))."
         }
         let count = starts.count == 1 ? "one rebalance" : "\(starts.count) rebalances"

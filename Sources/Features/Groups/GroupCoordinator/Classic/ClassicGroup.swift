@@ -214,8 +214,8 @@ final class ClassicGroup {
         var votes: [(name: Name, count: Int)] = []
         for member in orderedMembers {
             guard let choice = member.protocols.first(where: { isKnownToAll($0.name) }) else { continue }
-            if let place = votes.firstIndex(where: { $0.name == choice.name }) {
-                votes[place].count += 1
+            if let index = votes.firstIndex(where: { $0.name == choice.name }) {
+                votes[index].count += 1
             } else {
                 votes.append((choice.name, 1))
             }

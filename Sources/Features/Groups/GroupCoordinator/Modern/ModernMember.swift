@@ -143,8 +143,8 @@ extension CurrentAssignment {
         var result: DatedPartitions = [:]
         for row in rows where !row.partitions.isEmpty {
             let epochs = row.assignmentEpochs ?? []
-            for (place, partition) in row.partitions.enumerated() {
-                result[row.topicId, default: [:]][partition] = place < epochs.count ? epochs[place] : epoch
+            for (index, partition) in row.partitions.enumerated() {
+                result[row.topicId, default: [:]][partition] = index < epochs.count ? epochs[index] : epoch
             }
         }
         return result

@@ -50,9 +50,9 @@ enum ConsumerGroupHeartbeatHandler {
     private static func isCheap(_ pattern: String, over topics: TopicsImage) -> Bool {
         let end = Interval.threadCPUTime() + .milliseconds(30) + .microseconds(2 * Int64(topics.count))
         guard let compiled = try? Re2Patterns().compile(pattern) else { return true }
-        for (place, topic) in topics.all.enumerated() {
+        for (index, topic) in topics.all.enumerated() {
             _ = compiled.matches(topic.name)
-            if place % 16 == 0, Interval.threadCPUTime() > end { return false }
+            if index % 16 == 0, Interval.threadCPUTime() > end { return false }
         }
         return Interval.threadCPUTime() <= end
     }

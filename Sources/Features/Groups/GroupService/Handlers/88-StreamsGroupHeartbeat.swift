@@ -62,10 +62,10 @@ extension StreamsGroupHeartbeatResponse {
     fileprivate func adding(creationFailures failures: [String]) -> Self {
         var response = self
         if !failures.isEmpty,
-            let place = status?.firstIndex(where: { $0.statusCode == StreamsStatus.Code.missingInternalTopics.rawValue }
+            let index = status?.firstIndex(where: { $0.statusCode == StreamsStatus.Code.missingInternalTopics.rawValue }
             )
         {
-            response.status?[place].statusDetail += "; Creation failed: \(failures.prefix(3).joined(separator: ", "))."
+            response.status?[index].statusDetail += "; Creation failed: \(failures.prefix(3).joined(separator: ", "))."
         }
         return response
     }

@@ -60,13 +60,13 @@ final class GroupMetricsCollector {
             on: loop, within: deadline - loop.now, else: {},
             completion: { [self] _ in finish(reports, plan.lags, completion) })
         let results = ResultCollector<Void>(count: shards.count) { _ in round.finish(()) }
-        for (place, shard) in shards.enumerated() {
+        for (index, shard) in shards.enumerated() {
             let places = plan.lookups[shard]
             peers.call(
                 ShardIndex(shard), { $0.findRecordTimes(at: places, completion: $1) },
                 completion: { [self] (found: [GroupLag.Place: Int64]) in
                     if !round.isFinished { recordTimes.store(found) }
-                    results.put((), at: place)
+                    results.put((), at: index)
                 })
         }
     }

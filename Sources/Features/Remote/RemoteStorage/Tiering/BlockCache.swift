@@ -72,11 +72,11 @@ public final class BlockCache {
         init(_ key: PartitionKey) { self.key = key }
 
         /// The index of the slot with an offset, or that at which such a slot belongs.
-        func place(of offset: Int64) -> Int { slots.partitionPoint { $0.offsets.upperBound > offset } }
+        func slotIndex(of offset: Int64) -> Int { slots.partitionPoint { $0.offsets.upperBound > offset } }
 
         func slot(at offset: Int64) -> Slot? {
-            let place = place(of: offset)
-            return place < slots.count && slots[place].offsets.contains(offset) ? slots[place] : nil
+            let slotIndex = slotIndex(of: offset)
+            return slotIndex < slots.count && slots[slotIndex].offsets.contains(offset) ? slots[slotIndex] : nil
         }
     }
 
@@ -183,7 +183,7 @@ public final class BlockCache {
 
     private func list(from offset: Int64, of partition: Partition) -> Slot {
         let slot = Slot(offset..<offset + 1, manifest: partition.pointer.manifest, state: .listing)
-        partition.slots.insert(slot, at: partition.place(of: offset))
+        partition.slots.insert(slot, at: partition.slotIndex(of: offset))
         setCost(of: slot, in: partition, to: ExtentContent.largestBlock)
         source.listBlocks(of: partition.pointer, from: offset) { [self] result in
             switch result {
@@ -207,16 +207,16 @@ public final class BlockCache {
         let placeholders = partition.slots.filter { $0.isPlaceholder && $0.offsets.overlaps(listed) }
         for placeholder in placeholders { remove(placeholder, from: partition) }
 
-        let place = partition.place(of: offset)
-        let start = place > 0 ? partition.slots[place - 1].offsets.upperBound : 0
-        let end = place < partition.slots.count ? partition.slots[place].offsets.lowerBound : .max
+        let slotIndex = partition.slotIndex(of: offset)
+        let start = slotIndex > 0 ? partition.slots[slotIndex - 1].offsets.upperBound : 0
+        let end = slotIndex < partition.slots.count ? partition.slots[slotIndex].offsets.lowerBound : .max
         let free = start..<end
         let slots = locations.filter { $0.offsets.overlaps(free) }.map { location in
             var part = location
             part.offsets = location.offsets.clamped(to: free)
             return Slot(part.offsets, manifest: listing.manifest, state: .listed(part))
         }
-        partition.slots.insert(contentsOf: slots, at: place)
+        partition.slots.insert(contentsOf: slots, at: slotIndex)
         for slot in slots { protect(slot, forMs: Self.protectionMs) }
         for placeholder in placeholders {
             let wanted = placeholder.offsets.lowerBound

@@ -37,8 +37,8 @@ struct AssignmentInput {
             for (topic, partitions) in member.last.ordered where member.topics.contains(topic) {
                 let count = partitionCounts[topic] ?? 0
                 for partition in partitions where partition >= 0 && partition < count {
-                    let place = TopicIDPartition(topic: topic, partition: partition)
-                    if taken.insert(place).inserted { kept.append(place) }
+                    let key = TopicIDPartition(topic: topic, partition: partition)
+                    if taken.insert(key).inserted { kept.append(key) }
                 }
             }
             return kept
@@ -50,7 +50,7 @@ struct AssignmentInput {
         var targets: [Name: PartitionSet] = [:]
         for (member, partitions) in zip(members, given) {
             var target: PartitionSet = [:]
-            for place in partitions { target.insert(topic: place.topic, partition: place.partition) }
+            for key in partitions { target.insert(topic: key.topic, partition: key.partition) }
             targets[member.id] = target
         }
         return targets

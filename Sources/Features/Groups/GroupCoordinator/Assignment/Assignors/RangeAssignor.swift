@@ -15,8 +15,8 @@ enum RangeAssignor {
             let share = Int(count) / readers.count
             let longer = Int(count) % readers.count
             var start: Int32 = 0
-            for (place, reader) in readers.enumerated() {
-                let end = start + Int32(share + (place < longer ? 1 : 0))
+            for (index, reader) in readers.enumerated() {
+                let end = start + Int32(share + (index < longer ? 1 : 0))
                 if start < end { targets[reader.id]?[topic] = Set(start..<end) }
                 start = end
             }

@@ -31,24 +31,24 @@ private struct Balance {
         // of the time.
         let topics = input.orderedTopics
         let numbers = Dictionary(uniqueKeysWithValues: topics.enumerated().map { ($1, $0) })
-        var places = [[Int]](repeating: [], count: topics.count)
+        var readersByTopic = [[Int]](repeating: [], count: topics.count)
         var (last, lastNumbers): (Set<UUID>, [Int]) = ([], [])
-        for (place, member) in input.members.enumerated() {
+        for (memberIndex, member) in input.members.enumerated() {
             if member.topics != last {
                 (last, lastNumbers) = (member.topics, member.topics.compactMap { numbers[$0] })
             }
-            for number in lastNumbers { places[number].append(place) }
+            for number in lastNumbers { readersByTopic[number].append(memberIndex) }
         }
-        readers = Dictionary(uniqueKeysWithValues: zip(topics, places))
+        readers = Dictionary(uniqueKeysWithValues: zip(topics, readersByTopic))
     }
 
     mutating func hand(out partitions: [TopicIDPartition], of topic: UUID) {
         guard !partitions.isEmpty else { return }
         var poorest = LoadHeap((readers[topic] ?? []).map { ($0, given[$0].count) })
         for partition in partitions {
-            guard let place = poorest.pop(by: { given[$0].count }) else { return }
-            given[place].append(partition)
-            poorest.push(place: place, load: given[place].count)
+            guard let memberIndex = poorest.pop(by: { given[$0].count }) else { return }
+            given[memberIndex].append(partition)
+            poorest.push(memberIndex: memberIndex, load: given[memberIndex].count)
         }
     }
 
@@ -61,8 +61,8 @@ private struct Balance {
         guard let least = readers.map({ given[$0].count }).min() else { return false }
         // The heap returns the lowest load first. Negated counts make that the member with the most partitions.
         var richest = LoadHeap(
-            readers.filter { place in
-                given[place].count > least + 1 && given[place].contains { $0.topic == topic }
+            readers.filter { memberIndex in
+                given[memberIndex].count > least + 1 && given[memberIndex].contains { $0.topic == topic }
             }.map { ($0, -given[$0].count) })
         guard !richest.isEmpty else { return false }
         var poorest = LoadHeap(readers.map { ($0, given[$0].count) })
@@ -72,9 +72,9 @@ private struct Balance {
             if let index = given[from].lastIndex(where: { $0.topic == topic }) {
                 given[to].append(given[from].remove(at: index))
                 hasMoved = true
-                richest.push(place: from, load: -given[from].count)
+                richest.push(memberIndex: from, load: -given[from].count)
             }
-            poorest.push(place: to, load: given[to].count)
+            poorest.push(memberIndex: to, load: given[to].count)
         }
         return hasMoved
     }
@@ -83,16 +83,16 @@ private struct Balance {
 /// A heap of members, the lowest load first. Loads may change after a member was pushed: `pop` corrects an outdated
 /// entry when it meets one.
 private struct LoadHeap {
-    private var entries: [(load: Int, place: Int)] = []
+    private var entries: [(load: Int, memberIndex: Int)] = []
 
     var isEmpty: Bool { entries.isEmpty }
 
-    init(_ members: [(place: Int, load: Int)]) {
-        for member in members { push(place: member.place, load: member.load) }
+    init(_ members: [(memberIndex: Int, load: Int)]) {
+        for member in members { push(memberIndex: member.memberIndex, load: member.load) }
     }
 
-    mutating func push(place: Int, load: Int) {
-        entries.append((load, place))
+    mutating func push(memberIndex: Int, load: Int) {
+        entries.append((load, memberIndex))
         var child = entries.count - 1
         while child > 0 {
             let parent = (child - 1) / 2
@@ -105,14 +105,14 @@ private struct LoadHeap {
     /// Removes and returns the member with the lowest load, which `load` computes.
     mutating func pop(by load: (Int) -> Int) -> Int? {
         while let entry = popEntry() {
-            let current = load(entry.place)
-            if current == entry.load { return entry.place }
-            push(place: entry.place, load: current)
+            let current = load(entry.memberIndex)
+            if current == entry.load { return entry.memberIndex }
+            push(memberIndex: entry.memberIndex, load: current)
         }
         return nil
     }
 
-    private mutating func popEntry() -> (load: Int, place: Int)? {
+    private mutating func popEntry() -> (load: Int, memberIndex: Int)? {
         guard let first = entries.first else { return nil }
         entries.swapAt(0, entries.count - 1)
         entries.removeLast()

@@ -18,13 +18,13 @@ enum UniformAssignor {
         var given = input.kept()
         let byCount = given.indices.sorted { (-given[$0].count, $0) < (-given[$1].count, $1) }
         var quotas = [Int](repeating: share, count: given.count)
-        for place in byCount.prefix(longer) { quotas[place] += 1 }
+        for index in byCount.prefix(longer) { quotas[index] += 1 }
 
-        for place in given.indices { given[place].removeLast(max(given[place].count - quotas[place], 0)) }
+        for index in given.indices { given[index].removeLast(max(given[index].count - quotas[index], 0)) }
         var open = unassigned(in: input, given: given)[...]
-        for place in given.indices {
-            let missing = open.prefix(quotas[place] - given[place].count)
-            given[place] += missing
+        for index in given.indices {
+            let missing = open.prefix(quotas[index] - given[index].count)
+            given[index] += missing
             open = open.dropFirst(missing.count)
         }
         return input.targets(given)
