@@ -21,7 +21,7 @@ extension Controller {
         for resource in request.resources {
             let named = NamedResource(resource.resourceType, resource.resourceName)
             let changes = resource.configs.map {
-                SettingChange(name: $0.name, operation: $0.configOperation, value: $0.value)
+                SettingChange(name: $0.name, operation: $0.operation, value: $0.value)
             }
             let failure = attempt(changes, of: named, repeated) { () throws(ControllerError) in
                 guard named.isLoggers else {
@@ -49,7 +49,7 @@ extension Controller {
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
         for resource in request.resources {
             let named = NamedResource(resource.resourceType, resource.resourceName)
-            let changes = resource.configs.map { SettingChange(name: $0.name, operation: 0, value: $0.value) }
+            let changes = resource.configs.map { SettingChange(name: $0.name, operation: .set, value: $0.value) }
             let failure = attempt(changes, of: named, repeated) { () throws(ControllerError) in
                 try alter(named, by: changes, author: author, keepingOthers: false, in: &update)
             }
@@ -103,7 +103,7 @@ private struct NamedResource: Hashable {
     }
 
     /// Whether the resource is a broker's loggers, which have levels but no stored settings.
-    var isLoggers: Bool { type == 8 }
+    var isLoggers: Bool { type == ConfigurationResource.brokerLoggerType }
 
     func resource(_ node: NodeID, _ image: ClusterImage) throws(ControllerError) -> ConfigurationResource {
         guard let kind = ConfigurationResource.Kind(rawValue: type) else {

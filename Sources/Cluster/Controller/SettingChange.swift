@@ -1,36 +1,22 @@
 import MartletBytes
 import MartletConfiguration
+import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
 
 /// A requested change of one setting.
 struct SettingChange {
     let name: String
-    let operation: Int8
+    /// nil if the request has an unknown number.
+    let operation: ConfigOperation?
     let value: String?
-
-    private enum Operation: Int8 {
-        case set = 0
-        case delete = 1
-        case append = 2
-        case subtract = 3
-
-        var name: String {
-            switch self {
-            case .set: "SET"
-            case .delete: "DELETE"
-            case .append: "APPEND"
-            case .subtract: "SUBTRACT"
-            }
-        }
-    }
 
     /// Checks the changes of one resource, without reading its settings.
     static func check(_ changes: [SettingChange]) throws(ControllerError) {
         guard Set(changes.map { Name($0.name) }).count == changes.count else {
             throw ControllerError(.invalidRequest, "Error due to duplicate config keys")
         }
-        let nulls = changes.filter { $0.value == nil && $0.operation != Operation.delete.rawValue }
+        let nulls = changes.filter { $0.value == nil && $0.operation != .delete }
         guard nulls.isEmpty else {
             let names = nulls.map(\.name).joined(separator: ", ")
             throw ControllerError(.invalidRequest, "Null value not supported for : \(names)")
@@ -38,7 +24,7 @@ struct SettingChange {
     }
 
     func apply(to texts: inout [String: String], of kind: ConfigurationResource.Kind) throws(ControllerError) {
-        guard let operation = Operation(rawValue: operation) else {
+        guard let operation else {
             throw ControllerError(.invalidRequest, nil)
         }
         switch operation {
@@ -69,7 +55,7 @@ struct SettingChange {
 
     /// Returns the key. Throws if its values are not lists.
     private func listKey(
-        _ operation: Operation, _ kind: ConfigurationResource.Kind
+        _ operation: ConfigOperation, _ kind: ConfigurationResource.Kind
     ) throws(ControllerError) -> ConfigurationKey {
         let key =
             switch kind {

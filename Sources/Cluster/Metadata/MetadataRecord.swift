@@ -165,6 +165,9 @@ public struct ConfigurationResource: Hashable, Sendable {
         case group = 32
     }
 
+    /// Kafka's number for the loggers of a broker. Their levels are not stored, so they are no `Kind`.
+    public static let brokerLoggerType: Int8 = 8
+
     public var kind: Kind
     public var name: Name
 

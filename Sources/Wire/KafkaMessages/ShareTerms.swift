@@ -92,3 +92,18 @@ public enum DeliverAtHeader {
         return time
     }
 }
+
+/// How strictly a ShareFetch keeps to its MaxRecords.
+public enum ShareAcquireMode: Int8, Sendable {
+    /// The last batch is acquired whole, even if that exceeds MaxRecords.
+    case batchOptimized = 0
+    case recordLimit = 1
+}
+
+/// The epochs of a share session that have a special meaning.
+public enum ShareSessionEpoch {
+    /// Opens a session.
+    public static let initial: Int32 = 0
+    /// Closes the session.
+    public static let final: Int32 = -1
+}

@@ -159,9 +159,9 @@ public struct SettingsAdmin {
         of value: String, in setting: String, of resource: SettingsOwner, isMember: Bool,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
-        let operation = isMember ? SettingOperation.append : SettingOperation.subtract
+        let operation = isMember ? ConfigOperation.append : .subtract
         let change = IncrementalAlterConfigsRequest.AlterableConfig(
-            name: setting, configOperation: operation, value: value)
+            name: setting, operation: operation, value: value)
         alter(
             resource, configs: [change], isDryRun: false, doing: "changing the settings of \(resource)",
             completion: completion)
@@ -172,9 +172,9 @@ public struct SettingsAdmin {
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         let configs = changes.map { change in
-            let operation = change.value == nil ? SettingOperation.delete : SettingOperation.set
+            let operation = change.value == nil ? ConfigOperation.delete : .set
             return IncrementalAlterConfigsRequest.AlterableConfig(
-                name: change.name, configOperation: operation, value: change.value)
+                name: change.name, operation: operation, value: change.value)
         }
         alter(resource, configs: configs, isDryRun: isDryRun, doing: what, completion: completion)
     }
@@ -196,14 +196,6 @@ public struct SettingsAdmin {
             doing: what,
             outcome: { $0.responses.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
     }
-}
-
-/// What IncrementalAlterConfigs can do to a setting.
-private enum SettingOperation {
-    static let set: Int8 = 0
-    static let delete: Int8 = 1
-    static let append: Int8 = 2
-    static let subtract: Int8 = 3
 }
 
 extension SettingsOwner: CustomStringConvertible {

@@ -110,7 +110,9 @@ extension ShareFetchRequest {
         _ acknowledgements: Acknowledgements = Acknowledgements()
     ) {
         self.init()
-        (groupId, memberId, minBytes, maxBytes, shareAcquireMode) = (group, member, 1, 4 << 20, 1)
+        (groupId, memberId, minBytes, maxBytes, shareAcquireMode) = (
+            group, member, 1, 4 << 20, ShareAcquireMode.recordLimit.rawValue
+        )
         skipsGaps = true
         topics = Dictionary(grouping: added.union(acknowledgements.partitions), by: \.topicID).map { id, keys in
             var topic = FetchTopic()

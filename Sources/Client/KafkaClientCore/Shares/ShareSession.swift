@@ -10,7 +10,7 @@ final class ShareSession {
 
     private let node: Int32
     private var backoff: Backoff
-    private var (number, epoch) = (0, Int32(0))
+    private var (number, epoch) = (0, ShareSessionEpoch.initial)
     private var partitions: Set<PartitionKey> = []
     private var held: [PartitionKey: Set<Int64>] = [:]
     private var (unsent, sent) = (Acknowledgements(), Acknowledgements())
@@ -52,7 +52,7 @@ final class ShareSession {
 
     func step(fetching wanted: Set<PartitionKey>, _ consumer: ShareConsumer) {
         guard !isBusy else { return }
-        if epoch == 0, let closed = onClose.take() { return closed() }
+        if epoch == ShareSessionEpoch.initial, let closed = onClose.take() { return closed() }
         guard onClose != nil || !wanted.isEmpty || !unsent.isEmpty else { return }
         (isBusy, sent, waiters) = (true, exchange(&unsent, with: Acknowledgements()), ([], waiters.unsent))
         // The response to a fetch may wait for records.
@@ -66,7 +66,7 @@ final class ShareSession {
     private func acknowledge(_ consumer: ShareConsumer) {
         var request = ShareAcknowledgeRequest(group: consumer.member.group, member: consumer.member.id, sent)
         let isLast = onClose != nil && !sent.hasRenewal
-        request.shareSessionEpoch = isLast ? -1 : epoch
+        request.shareSessionEpoch = isLast ? ShareSessionEpoch.final : epoch
         consumer.client.attempt(
             request, to: .node(node), timeout: consumer.client.configuration.requestTimeout, purpose: .fetch
         ) { [weak consumer, self] result in
@@ -166,7 +166,7 @@ final class ShareSession {
     }
 
     private func restart() {
-        (number, epoch, partitions, held, unsent) = (number + 1, 0, [], [:], Acknowledgements())
+        (number, epoch, partitions, held, unsent) = (number + 1, ShareSessionEpoch.initial, [], [:], Acknowledgements())
         waiters = ([], waiters.sent + waiters.unsent)
     }
 

@@ -64,7 +64,7 @@ enum DescribeConfigsHandler {
         if let denial = context.denial(of: .describeConfigs, on: .init(configured: resource.resourceType, name)) {
             throw denial
         }
-        if resource.resourceType == 8 {
+        if resource.resourceType == ConfigurationResource.brokerLoggerType {
             try checkNode(name, node, mayBeEmpty: false)
             return BrokerLoggers(.shared).describe()
         }

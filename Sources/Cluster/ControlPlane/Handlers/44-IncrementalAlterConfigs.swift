@@ -26,7 +26,7 @@ enum IncrementalAlterConfigsHandler {
         guard let refused else { return }
         let controllerChannel = context.shard.controllerChannel
         if refused.isEmpty, let change = onlyChange(of: BrokerSetting.metadataStore.name, body, context) {
-            let store = change.configOperation == 0 ? change.value : nil
+            let store = change.operation == .set ? change.value : nil
             return controllerChannel.moveMetadata(
                 to: store, isDryRun: body.validateOnly,
                 completion: respondLater(key: change.name, body: body, context: context))
@@ -52,7 +52,7 @@ enum IncrementalAlterConfigsHandler {
     private static func changedLoggers(
         _ body: IncrementalAlterConfigsRequest, _ response: IncrementalAlterConfigsResponse
     ) -> [String] {
-        let loggers: Int8 = 8
+        let loggers = ConfigurationResource.brokerLoggerType
         guard !body.validateOnly,
             response.responses.contains(where: { $0.resourceType == loggers && $0.errorCode == .none })
         else { return [] }
@@ -67,7 +67,7 @@ enum IncrementalAlterConfigsHandler {
     ) -> IncrementalAlterConfigsRequest.AlterableConfig? {
         guard body.resources.count == 1, let resource = body.resources.first, resource.configs.count == 1,
             let change = resource.configs.first, change.name == name,
-            change.configOperation == 0 && change.value != nil || change.configOperation == 1,
+            change.operation == .set && change.value != nil || change.operation == .delete,
             resource.resourceType == ConfigurationResource.Kind.broker.rawValue,
             Int32(resource.resourceName).map({ NodeID($0) }) == context.view.nodeID
         else { return nil }

@@ -33,19 +33,20 @@ struct BrokerLoggers {
     ) throws(ControllerError) {
         var made: [(label: String, level: LogLevel?)] = []
         for change in changes {
-            switch change.configOperation {
-            case 0: made.append((try label(change.name), try level(change.value ?? "", of: change.name)))
-            case 1:
+            guard let operation = change.operation else {
+                throw ControllerError(.invalidRequest, "Unknown operation type \(change.configOperation)")
+            }
+            switch operation {
+            case .set: made.append((try label(change.name), try level(change.value ?? "", of: change.name)))
+            case .delete:
                 guard change.name != BrokerLoggers.root else {
                     throw ControllerError(
                         .invalidRequest, "Removing the log level of the root logger is not allowed")
                 }
                 made.append((try label(change.name), nil))
-            case 2, 3:
-                let name = change.configOperation == 2 ? "APPEND" : "SUBTRACT"
+            case .append, .subtract:
                 throw ControllerError(
-                    .invalidRequest, "\(name) operation is not allowed for the BROKER_LOGGER resource")
-            default: throw ControllerError(.invalidRequest, "Unknown operation type \(change.configOperation)")
+                    .invalidRequest, "\(operation.name) operation is not allowed for the BROKER_LOGGER resource")
             }
         }
         if validateOnly { return }

@@ -109,7 +109,7 @@ struct GroupExplainer {
             return awaited
         }
         switch member.current.state {
-        case _ where member.current.epoch == CurrentAssignment.awayEpoch:
+        case _ where member.current.epoch == MemberEpoch.away:
             awaited.task = "to come back"
             awaited.since = awaited.lastHeard
         case .unrevoked:

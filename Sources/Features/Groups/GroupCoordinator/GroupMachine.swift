@@ -185,7 +185,7 @@ public struct GroupMachine: CoordinatorMachine {
         _ request: StreamsGroupHeartbeatRequest, client: GroupClient, effects: inout Effects<GroupMachine>
     ) -> StreamsHeartbeatReply {
         var reply = modernHeartbeats.respond(to: request, client: client, effects: &effects)
-        let isMember = reply.response.errorCode == .none && request.memberEpoch >= 0
+        let isMember = reply.response.errorCode == .none && !request.isLeaving
         guard isMember, client.version >= 1 else { return reply }
         reply.addSettings(store.settings(of: request.group), for: store.modern(request.group).members[request.member])
         reply.response.topologyDescriptionRequired = descriptions.solicit(in: request, now: effects.now)

@@ -141,7 +141,7 @@ extension ModernHeartbeat {
         } catch {
             // The history explains why members cannot join. A refused request to leave does not belong there.
             let memory =
-                memberEpoch < 0
+                isLeaving
                 ? nil
                 : GroupRefusal.Memory(
                     group: group, member: NotedMember(request: self, client: client), error: error.code,

@@ -11,8 +11,6 @@ package struct ClientWatch: Sendable, Equatable {
     private static let namePrefix = "martlet-watch-"
     private static let intervalMs = 5_000
     private static let clientMetricsResourceType: Int8 = 16
-    private static let setOperation: Int8 = 0
-    private static let deleteOperation: Int8 = 1
 
     /// A hash of the client id, in hexadecimal digits.
     private let client: String
@@ -49,7 +47,7 @@ package struct ClientWatch: Sendable, Equatable {
         ]
         return Change(
             resourceType: clientMetricsResourceType, resourceName: ClientWatch(clientID: clientID, endMs: endMs).name,
-            configs: settings.map { .init(name: $0.name, configOperation: setOperation, value: $0.value) })
+            configs: settings.map { .init(name: $0.name, operation: .set, value: $0.value) })
     }
 
     /// The change of settings that removes this watch.
@@ -57,7 +55,7 @@ package struct ClientWatch: Sendable, Equatable {
         let keys = ["match", "metrics", "interval.ms"]
         return Change(
             resourceType: Self.clientMetricsResourceType, resourceName: name,
-            configs: keys.map { .init(name: $0, configOperation: Self.deleteOperation, value: nil) })
+            configs: keys.map { .init(name: $0, operation: .delete, value: nil) })
     }
 
     /// A regular expression that matches only this text. It has neither "," nor "=", which separate patterns.

@@ -14,9 +14,6 @@ struct CurrentAssignment: Sendable, Equatable {
         case unknown = 127
     }
 
-    /// The epoch of a static member that has left and is expected back.
-    static let awayEpoch: Int32 = -2
-
     var state = State.stable
     /// 0 until the member got its first assignment.
     private(set) var epoch: Int32 = 0
@@ -38,7 +35,7 @@ struct CurrentAssignment: Sendable, Equatable {
     /// The state of a static member that has left and is expected back. The member keeps its partitions.
     var away: CurrentAssignment {
         CurrentAssignment(
-            state: state, epoch: CurrentAssignment.awayEpoch, previousEpoch: previousEpoch, assigned: assigned)
+            state: state, epoch: MemberEpoch.away, previousEpoch: previousEpoch, assigned: assigned)
     }
 
     /// The first state of a new member that replaces this one.

@@ -29,14 +29,16 @@ extension ConsumerGroupHeartbeatRequest: ModernHeartbeat {
 
     func check(version: Int16, rules: GroupRules) throws(MemberRefusal) {
         // In version 0 a member that joins has no id yet: the broker makes one.
-        if version >= 1 || memberEpoch > 0 || memberEpoch == -1 { try checkText(memberId, field: "MemberId") }
+        if version >= 1 || memberEpoch > 0 || memberEpoch == MemberEpoch.leave {
+            try checkText(memberId, field: "MemberId")
+        }
         try checkText(groupId, field: "GroupId")
         try checkText(instanceId, field: "InstanceId")
         try checkText(rackId, field: "RackId")
         switch memberEpoch {
-        case 0: try checkJoin()
-        case CurrentAssignment.awayEpoch where instanceId == nil: throw invalid("InstanceId can't be null.")
-        case ..<CurrentAssignment.awayEpoch: throw invalid("MemberEpoch is invalid.")
+        case MemberEpoch.join: try checkJoin()
+        case MemberEpoch.away where instanceId == nil: throw invalid("InstanceId can't be null.")
+        case ..<MemberEpoch.away: throw invalid("MemberEpoch is invalid.")
         default: break
         }
         if let serverAssignor, !rules.assignors.contains(Name(serverAssignor)) {

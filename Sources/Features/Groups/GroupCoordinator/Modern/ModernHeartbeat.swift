@@ -40,6 +40,8 @@ struct HeartbeatOutcome {
 extension ModernHeartbeat {
     var group: Name { Name(groupId) }
     var member: Name { Name(memberId) }
+    var isJoining: Bool { memberEpoch == MemberEpoch.join }
+    var isLeaving: Bool { memberEpoch <= MemberEpoch.leave }
     var instance: Name? { instanceId.map { Name($0) } }
     var newGroup: ModernGroup { ModernGroup(Self.kind) }
 

@@ -18,12 +18,12 @@ struct ModernHeartbeatHandler {
     ) -> Request.Reply {
         do throws(MemberRefusal) {
             let outcome =
-                try request.memberEpoch < 0
+                try request.isLeaving
                 ? leave(request, effects: &effects) : joinOrStay(request, client: client, effects: &effects)
             return request.reply(outcome, store: store)
         } catch {
             // The history explains why members cannot join. A refused request to leave does not belong there.
-            if request.memberEpoch >= 0 {
+            if !request.isLeaving {
                 history.noteRefusal(
                     error.code, reason: error.message, member: NotedMember(request: request, client: client),
                     of: request.group, effects.now)
@@ -36,7 +36,7 @@ struct ModernHeartbeatHandler {
         _ request: some ModernHeartbeat, client: GroupClient, effects: inout Effects<GroupMachine>
     ) throws(MemberRefusal) -> HeartbeatOutcome {
         let name = request.group
-        let isJoining = request.memberEpoch == 0
+        let isJoining = request.isJoining
         let opened = try open(for: request)
         let owned = try request.owned(in: opened.group)
         let id = request.member.isEmpty ? Name(effects.makeID().description) : request.member
@@ -94,7 +94,7 @@ struct ModernHeartbeatHandler {
             }
             member = found
         }
-        if request.memberEpoch == CurrentAssignment.awayEpoch {
+        if request.memberEpoch == MemberEpoch.away {
             store.write(.consumerCurrent(name, member: member.id, member.current.away.value), effects: &effects)
             history.note(
                 .left, member: member.noted, reason: "for a while: it keeps its partitions", of: name, effects.now)
@@ -110,7 +110,7 @@ struct ModernHeartbeatHandler {
     private func open<Request: ModernHeartbeat>(for request: Request) throws(MemberRefusal) -> (
         group: ModernGroup, isNew: Bool
     ) {
-        let (name, kind, isJoining) = (request.group, Request.kind, request.memberEpoch == 0)
+        let (name, kind, isJoining) = (request.group, Request.kind, request.isJoining)
         switch store.groups[name] {
         case .modern(let group) where group.kind == kind: return (group, false)
         case nil where isJoining: return (request.newGroup, true)
@@ -128,7 +128,7 @@ struct ModernHeartbeatHandler {
     private func find(
         memberID id: Name, request: some ModernHeartbeat, in group: ModernGroup, owned: PartitionSet?
     ) throws(MemberRefusal) -> MemberChange {
-        let isJoining = request.memberEpoch == 0
+        let isJoining = request.isJoining
         guard let instance = request.instance else {
             guard let member = group.members[id] ?? (isJoining ? ModernMember(id: id) : nil) else {
                 throw .unknownMember(id, of: request.group)

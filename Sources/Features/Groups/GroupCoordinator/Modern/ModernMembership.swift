@@ -166,7 +166,7 @@ extension ModernGroup {
             let member = members[id] ?? ModernMember(id: id)
             return MemberChange(before: member, after: member)
         }
-        if !classic, !holder.isClassic, holder.current.epoch != CurrentAssignment.awayEpoch {
+        if !classic, !holder.isClassic, holder.current.epoch != MemberEpoch.away {
             throw MemberRefusal(
                 code: .unreleasedInstanceId,
                 message:

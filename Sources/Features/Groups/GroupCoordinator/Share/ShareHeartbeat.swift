@@ -14,10 +14,10 @@ extension ShareGroupHeartbeatRequest: ModernHeartbeat {
         guard (1...Self.longestMemberID).contains(memberId.utf8.count) else { throw invalid("") }
         try checkText(groupId, field: "GroupId")
         try checkText(rackId, field: "RackId")
-        if memberEpoch == 0, subscribedTopicNames?.isEmpty != false {
+        if isJoining, subscribedTopicNames?.isEmpty != false {
             throw invalid("SubscribedTopicNames must be set in first request.")
         }
-        if memberEpoch < -1 { throw invalid("MemberEpoch is invalid.") }
+        if memberEpoch < MemberEpoch.leave { throw invalid("MemberEpoch is invalid.") }
     }
 
     /// A member owns records, and no partition. So nobody waits until it has given one up.

@@ -23,9 +23,9 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
         try checkText(instanceId, field: "InstanceId")
         try checkText(rackId, field: "RackId")
         let lists = [activeTasks, standbyTasks, warmupTasks]
-        guard memberEpoch == 0 else {
-            if memberEpoch < CurrentAssignment.awayEpoch { throw invalid("MemberEpoch is invalid.") }
-            if memberEpoch == CurrentAssignment.awayEpoch, instanceId == nil {
+        guard isJoining else {
+            if memberEpoch < MemberEpoch.away { throw invalid("MemberEpoch is invalid.") }
+            if memberEpoch == MemberEpoch.away, instanceId == nil {
                 throw invalid("InstanceId can't be null.")
             }
             if topology != nil { throw invalid("Topology can only be provided when (re-)joining.") }
@@ -79,7 +79,7 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
     func update(_ metadata: inout ModernMember.Metadata) {
         var streams = metadata.streams ?? .init()
         streams.id = processId ?? streams.id
-        if userEndpoint != nil || memberEpoch == 0 {
+        if userEndpoint != nil || isJoining {
             (streams.host, streams.port) = (userEndpoint?.host, userEndpoint?.port ?? 0)
         }
         if let clientTags { streams.tags = Dictionary(clientTags.map { ($0.key, $0.value) }) { $1 } }
@@ -98,7 +98,7 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
             reply.response.assign(assigned, topology: topology)
         }
         reply.response.addEndpoints(
-            of: state, topology: topology, knownEpoch: memberEpoch == 0 ? 0 : endpointInformationEpoch,
+            of: state, topology: topology, knownEpoch: isJoining ? 0 : endpointInformationEpoch,
             topics: store.image.topics)
         return reply
     }

@@ -21,7 +21,7 @@ struct TopologyDescriptionManager {
     func solicit(in request: StreamsGroupHeartbeatRequest, now: CoordinatorTime) -> Bool {
         let name = request.group
         let group = store.modern(name)
-        let isFirstMember = request.memberEpoch == 0 && group.members.count == 1
+        let isFirstMember = request.isJoining && group.members.count == 1
         let isDue = group.topologyDescription == nil && now.clock >= store.descriptionBackoffs[name] ?? .min
         guard isFirstMember || isDue else { return false }
         store.descriptionBackoffs[name] = now.clock + Self.backoff

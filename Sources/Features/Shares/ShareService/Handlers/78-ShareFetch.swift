@@ -10,12 +10,6 @@ import MartletShareDelivery
 enum ShareFetchHandler {
     private typealias Response = ShareFetchResponse
 
-    private enum AcquireMode: Int8 {
-        /// The last batch is acquired whole, even if that exceeds MaxRecords.
-        case batchOptimized
-        case recordLimit
-    }
-
     static func handle(_ context: RequestContext, service: ShareGroupService) throws {
         let body = try context.decode(ShareFetchRequest.self, maximumElements: context.limits.acknowledgements)
         let reply = context.reply
@@ -36,7 +30,7 @@ enum ShareFetchHandler {
     private static func makeRequest(from body: ShareFetchRequest, context: RequestContext) throws(ShareError)
         -> ShareRequest
     {
-        guard let group = body.groupId, let mode = AcquireMode(rawValue: body.shareAcquireMode) else {
+        guard let group = body.groupId, let mode = ShareAcquireMode(rawValue: body.shareAcquireMode) else {
             throw ShareError(.invalidRequest)
         }
         let fetchesNothing = body.maxWaitMs == 0 && body.minBytes == 0 && body.maxBytes == 0 && body.maxRecords == 0

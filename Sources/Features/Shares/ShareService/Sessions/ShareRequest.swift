@@ -1,5 +1,6 @@
 import MartletBrokerCore
 import MartletBytes
+import MartletKafkaMessages
 import MartletPartitions
 import MartletRuntime
 import MartletShareDelivery
@@ -31,8 +32,8 @@ struct ShareRequest {
     let partitions: [Partition]
     let fetch: Fetch?
 
-    var opensSession: Bool { sessionEpoch == 0 }
-    var closesSession: Bool { sessionEpoch == -1 }
+    var opensSession: Bool { sessionEpoch == ShareSessionEpoch.initial }
+    var closesSession: Bool { sessionEpoch == ShareSessionEpoch.final }
 }
 
 extension RequestLimits {
