@@ -159,7 +159,10 @@ final class ClassicGroup {
         members[new] = member
         if let instance = member.instanceID { instances[instance] = new }
         if leader == old { leader = new }
-        if pendingSync.remove(old) != nil { pendingSync.insert(new) }
+        if pendingSync.contains(old) {
+            pendingSync.remove(old)
+            pendingSync.insert(new)
+        }
     }
 
     /// The longest that a rebalance waits for its members, in milliseconds.
@@ -173,12 +176,13 @@ final class ClassicGroup {
     /// Whether a member of this generation has not sent SyncGroup yet.
     var isAwaitingSync: Bool { (state == .completing || state == .stable) && !pendingSync.isEmpty }
 
-    /// Makes sure that the leader is a member that has joined. Returns false if no member has joined.
-    func electJoinedLeader() -> Bool {
-        if let leader, members[leader]?.isJoining == true { return true }
-        guard let first = orderedMembers.first(where: \.isJoining) else { return false }
+    /// Whether the leader has joined the present rebalance.
+    var hasJoinedLeader: Bool { leader.flatMap { members[$0] }?.isJoining == true }
+
+    /// Makes sure that the leader is a member that has joined, if there is such a member.
+    func electJoinedLeader() {
+        guard !hasJoinedLeader, let first = orderedMembers.first(where: \.isJoining) else { return }
         leader = first.id
-        return true
     }
 
     /// Checks that the group has the member, and that the instance id belongs to it.

@@ -30,8 +30,8 @@ struct ClassicMembership {
     ) {
         var response = LeaveGroupResponse()
         for identity in request.leaving(client.version) {
-            response.members.append(
-                identity.left(leave(identity, group: group, groupID: request.group, effects: &effects)))
+            let error = leave(identity, group: group, groupID: request.group, effects: &effects)
+            response.members.append(identity.left(error))
         }
         rebalancer.completeJoinIfAllJoined(groupID: request.group, group: group, effects: &effects)
         effects.reply(token, .leaveGroup(response.flattened(for: client.version)))
@@ -45,7 +45,8 @@ struct ClassicMembership {
         if id.isEmpty, let instance = identity.instance {
             guard let current = group.instances[instance] else { return .unknownMemberId }
             id = current
-        } else if group.pendingMembers.remove(id) != nil {
+        } else if group.pendingMembers.contains(id) {
+            group.pendingMembers.remove(id)
             effects.cancel(.classicMember(name, member: id))
             return .none
         }
@@ -74,7 +75,8 @@ struct ClassicMembership {
     func memberExpired(groupID name: Name, memberID id: Name, effects: inout Effects<GroupMachine>) {
         // The group may have become a consumer group since the deadline was set.
         guard case .classic(let group) = store.groups[name] else { return }
-        if group.pendingMembers.remove(id) != nil {
+        if group.pendingMembers.contains(id) {
+            group.pendingMembers.remove(id)
             return rebalancer.completeJoinIfAllJoined(groupID: name, group: group, effects: &effects)
         }
         guard let member = group[id], member.hasSession else { return }

@@ -60,8 +60,9 @@ struct ClassicRebalancer {
                 .evicted, member: member.noted, reason: "did not join the rebalance in time", of: name, group: group,
                 effects.now)
         }
+        group.electJoinedLeader()
         // No member has joined, and only static members are left. The group waits for them until their sessions end.
-        guard group.members.isEmpty || group.electJoinedLeader() else {
+        guard group.members.isEmpty || group.hasJoinedLeader else {
             return effects.schedule(
                 .classicJoin(name), after: max(group.rebalanceTimeout, GroupRules.minimumRetryDelay))
         }

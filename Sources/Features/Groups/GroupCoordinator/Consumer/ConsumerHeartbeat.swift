@@ -14,7 +14,9 @@ extension ConsumerGroupHeartbeatRequest: ModernHeartbeat {
 
     func reply(_ outcome: HeartbeatOutcome, store: GroupStore) -> Response {
         var response = Response()
-        (response.memberId, response.memberEpoch, response.heartbeatIntervalMs) = outcome.fields
+        response.memberId = outcome.memberID
+        response.memberEpoch = outcome.epoch
+        response.heartbeatIntervalMs = outcome.intervalMs
         if let assigned = outcome.assigned, outcome.isNewAssignment || isFull {
             response.assignment = assigned.heartbeatAssignment
         }
@@ -23,7 +25,8 @@ extension ConsumerGroupHeartbeatRequest: ModernHeartbeat {
 
     static func reply(refusing refusal: MemberRefusal) -> Response {
         var response = Response()
-        (response.errorCode, response.errorMessage) = refusal.fields
+        response.errorCode = refusal.code
+        response.errorMessage = refusal.errorMessage
         return response
     }
 

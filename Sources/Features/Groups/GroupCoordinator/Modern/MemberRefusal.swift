@@ -12,8 +12,8 @@ public struct MemberRefusal: Error, Equatable {
         self.message = message
     }
 
-    /// The error code and the error message of a response.
-    var fields: (ErrorCode, String?) { (code, message.isEmpty ? nil : message) }
+    /// The message as a response has it.
+    var errorMessage: String? { message.isEmpty ? nil : message }
 
     static func unknownMember(_ member: Name, of group: Name) -> MemberRefusal {
         MemberRefusal(code: .unknownMemberId, message: "Member \(member) is not a member of group \(group).")
@@ -28,8 +28,7 @@ public struct MemberRefusal: Error, Equatable {
 
 extension StreamsGroupTopologyDescriptionUpdateResponse {
     init(refusing refusal: MemberRefusal) {
-        let (code, message) = refusal.fields
-        self.init(errorCode: code, errorMessage: message)
+        self.init(errorCode: refusal.code, errorMessage: refusal.errorMessage)
     }
 }
 

@@ -30,7 +30,9 @@ protocol ModernHeartbeat {
 
 /// What an accepted heartbeat tells its member.
 struct HeartbeatOutcome {
-    let fields: (memberID: String, epoch: Int32, intervalMs: Int32)
+    let memberID: String
+    let epoch: Int32
+    let intervalMs: Int32
     /// nil for a member that has left.
     var assigned: PartitionSet?
     /// Whether the member may not know `assigned` yet.

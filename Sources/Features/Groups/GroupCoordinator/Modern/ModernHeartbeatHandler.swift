@@ -62,7 +62,8 @@ struct ModernHeartbeatHandler {
         // A consumer tells that by a full request.
         let hasMissedResponse = opened.group.kind != .consumer && request.memberEpoch != change.before.current.epoch
         return HeartbeatOutcome(
-            fields: (id.text, member.current.epoch, Int32(clamping: store.settings(of: name).heartbeatInterval)),
+            memberID: id.text, epoch: member.current.epoch,
+            intervalMs: Int32(clamping: store.settings(of: name).heartbeatInterval),
             assigned: member.current.assigned.withoutEpochs,
             isNewAssignment: isJoining || hasMissedResponse
                 || member.current.assigned != change.before.current.assigned)
@@ -101,7 +102,7 @@ struct ModernHeartbeatHandler {
         } else {
             membership.removeMembers([member.id], of: name, kind: .left, because: "asked to leave", effects: &effects)
         }
-        return HeartbeatOutcome(fields: (request.memberId, request.memberEpoch, 0))
+        return HeartbeatOutcome(memberID: request.memberId, epoch: request.memberEpoch, intervalMs: 0)
     }
 
     // MARK: Checks

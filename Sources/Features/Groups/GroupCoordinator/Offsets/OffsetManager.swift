@@ -112,7 +112,11 @@ struct OffsetManager {
             var seen: Set<RequestedPartition> = []
             response.topics = topics.map { topic in
                 let name = Name(topic.name)
-                let partitions = topic.partitionIndexes.filter { seen.insert(.init(topic: name, index: $0)).inserted }
+                var partitions: [Int32] = []
+                for index in topic.partitionIndexes {
+                    let isFirstMention = seen.insert(RequestedPartition(topic: name, index: index)).inserted
+                    if isFirstMention { partitions.append(index) }
+                }
                 return row(
                     topic: topic.name, topicID: topic.topicId, partitions: partitions, of: group,
                     requiresStable: requiresStable)

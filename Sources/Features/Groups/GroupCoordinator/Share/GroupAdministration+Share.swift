@@ -36,6 +36,6 @@ extension GroupAdministration {
 extension ShareGroupDescribeResponse.DescribedGroup {
     init(group: String, refusal: MemberRefusal) {
         self.init()
-        (groupId, (errorCode, errorMessage)) = (group, refusal.fields)
+        (groupId, errorCode, errorMessage) = (group, refusal.code, refusal.errorMessage)
     }
 }

@@ -27,14 +27,16 @@ extension ShareGroupHeartbeatRequest: ModernHeartbeat {
 
     func reply(_ outcome: HeartbeatOutcome, store: GroupStore) -> Response {
         var response = Response()
-        (response.memberId, response.memberEpoch, response.heartbeatIntervalMs) = outcome.fields
+        response.memberId = outcome.memberID
+        response.memberEpoch = outcome.epoch
+        response.heartbeatIntervalMs = outcome.intervalMs
         guard let assigned = outcome.assigned, outcome.isNewAssignment || subscribedTopicNames != nil else {
             return response
         }
         response.assignment = Response.Assignment()
         response.assignment?.topicPartitions = assigned.ordered.map {
             var row = Response.TopicPartitions()
-            (row.topicId, row.partitions) = $0
+            (row.topicId, row.partitions) = ($0, $1)
             return row
         }
         return response
@@ -42,7 +44,8 @@ extension ShareGroupHeartbeatRequest: ModernHeartbeat {
 
     static func reply(refusing refusal: MemberRefusal) -> Response {
         var response = Response()
-        (response.errorCode, response.errorMessage) = refusal.fields
+        response.errorCode = refusal.code
+        response.errorMessage = refusal.errorMessage
         return response
     }
 }

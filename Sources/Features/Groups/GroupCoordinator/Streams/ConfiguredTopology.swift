@@ -80,7 +80,8 @@ struct ConfiguredTopology {
         for seed in seeds.sorted(by: >) {
             var pending = [seed.subtopology]
             while let index = pending.popLast() {
-                guard visited.insert(index).inserted else { continue }
+                guard !visited.contains(index) else { continue }
+                visited.insert(index)
                 for sink in topology.subtopologies[index].repartitionSinkTopics where counts[sink] == nil {
                     counts[sink] = seed.count
                     pending += readers[sink] ?? []

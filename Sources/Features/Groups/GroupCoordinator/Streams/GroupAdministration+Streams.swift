@@ -29,7 +29,7 @@ extension GroupAdministration {
 extension StreamsGroupDescribeResponse.DescribedGroup {
     init(group: String, refusal: MemberRefusal) {
         self.init()
-        (groupId, (errorCode, errorMessage)) = (group, refusal.fields)
+        (groupId, errorCode, errorMessage) = (group, refusal.code, refusal.errorMessage)
     }
 
     fileprivate mutating func add(_ stored: StoredTopologyDescription?) {

@@ -89,7 +89,9 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
     func reply(_ outcome: HeartbeatOutcome, store: GroupStore) -> StreamsHeartbeatReply {
         if shutdownApplication, store.shutdowns[group] == nil { store.shutdowns[group] = member }
         var reply = StreamsHeartbeatReply()
-        (reply.response.memberId, reply.response.memberEpoch, reply.response.heartbeatIntervalMs) = outcome.fields
+        reply.response.memberId = outcome.memberID
+        reply.response.memberEpoch = outcome.epoch
+        reply.response.heartbeatIntervalMs = outcome.intervalMs
         let state = store.modern(group)
         guard let assigned = outcome.assigned, let topology = state.topology else { return reply }
         reply.addStatus(of: state, shutdownBy: store.shutdowns[group], topics: store.image.topics)
@@ -105,7 +107,8 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
 
     static func reply(refusing refusal: MemberRefusal) -> StreamsHeartbeatReply {
         var reply = StreamsHeartbeatReply()
-        (reply.response.errorCode, reply.response.errorMessage) = refusal.fields
+        reply.response.errorCode = refusal.code
+        reply.response.errorMessage = refusal.errorMessage
         return reply
     }
 }

@@ -21,7 +21,7 @@ extension StreamsProcess {
         (value.processId, value.host, value.port) = (id, host, port)
         value.clientTags = tags.sorted(by: <).map {
             var tag = ConsumerGroupMemberMetadataValue.ClientTag()
-            (tag.key, tag.value) = $0
+            (tag.key, tag.value) = ($0.key, $0.value)
             return tag
         }
         return value

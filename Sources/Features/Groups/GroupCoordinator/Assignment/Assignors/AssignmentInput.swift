@@ -38,7 +38,8 @@ struct AssignmentInput {
                 let count = partitionCounts[topic] ?? 0
                 for partition in partitions where partition >= 0 && partition < count {
                     let key = TopicIDPartition(topic: topic, partition: partition)
-                    if taken.insert(key).inserted { kept.append(key) }
+                    let isFree = taken.insert(key).inserted
+                    if isFree { kept.append(key) }
                 }
             }
             return kept

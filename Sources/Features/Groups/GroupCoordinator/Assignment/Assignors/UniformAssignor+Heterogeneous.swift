@@ -14,7 +14,10 @@ extension UniformAssignor {
         var isMoving = true
         while isMoving {
             isMoving = false
-            for topic in topics where balance.level(topic) { isMoving = true }
+            for topic in topics {
+                let hasMoved = balance.level(topic)
+                if hasMoved { isMoving = true }
+            }
         }
         return input.targets(balance.given)
     }
@@ -32,7 +35,8 @@ private struct Balance {
         let topics = input.orderedTopics
         let numbers = Dictionary(uniqueKeysWithValues: topics.enumerated().map { ($1, $0) })
         var readersByTopic = [[Int]](repeating: [], count: topics.count)
-        var (last, lastNumbers): (Set<UUID>, [Int]) = ([], [])
+        var last: Set<UUID> = []
+        var lastNumbers: [Int] = []
         for (memberIndex, member) in input.members.enumerated() {
             if member.topics != last {
                 (last, lastNumbers) = (member.topics, member.topics.compactMap { numbers[$0] })
