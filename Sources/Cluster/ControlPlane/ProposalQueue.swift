@@ -126,6 +126,7 @@ final class ProposalQueue {
     }
 
     private func propose(_ decide: @escaping (ClusterImage) -> Decision) {
+        precondition(!isProposing, "a decision is made from an image that has all earlier ones")
         let decision = decide(follower.image)
         guard follower.failure == nil else { return decision.conclude(decision.isIndependentOfLog) }
         isProposing = true

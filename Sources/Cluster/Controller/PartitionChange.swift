@@ -55,12 +55,27 @@ struct PartitionChange {
         completeReassignment()
         keepEligibleReplicas(rules)
         elect(rules, election)
+        checkInvariants(rules)
         guard state != before else { return nil }
         if state.leader != before.leader || !before.replicas.allSatisfy(state.replicas.contains) {
             state.leaderEpoch = before.leaderEpoch.next
         }
         state.partitionEpoch = before.partitionEpoch &+ 1
         return state
+    }
+
+    /// An election establishes these from any state, so no request and no stored metadata can violate them.
+    private func checkInvariants(_ rules: ElectionRules) {
+        let inSync = state.inSyncReplicas
+        precondition(
+            !state.eligibleLeaderReplicas.contains(where: inSync.contains), "an eligible replica is not in sync")
+        if state.leader == .none {
+            let hasCandidate = state.replicas.contains { inSync.contains($0) && rules.isActive($0) }
+            precondition(!hasCandidate, "a partition with an active in-sync replica has a leader")
+        } else {
+            precondition(inSync.contains(state.leader), "a leader is one of the in-sync replicas")
+            precondition(rules.brokers[state.leader]?.isFenced == false, "a fenced broker does not lead")
+        }
     }
 
     /// Takes the removed replicas out once all added ones are in sync. If there are fewer replicas than before, all of them

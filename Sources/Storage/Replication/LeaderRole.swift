@@ -82,7 +82,7 @@ public struct LeaderRole: Sendable {
         return committed
     }
 
-    private func holdsBackHighWatermark(_ node: NodeID) -> Bool {
+    func holdsBackHighWatermark(_ node: NodeID) -> Bool {
         inSyncReplicas.contains(node) || joining.contains(node)
     }
 

@@ -16,7 +16,9 @@ public final class Partition {
     public var node: NodeID { identity.node }
     public let log: Log
     public private(set) var role = ReplicaRole.none
-    public private(set) var leaderEpoch: LeaderEpoch
+    public private(set) var leaderEpoch: LeaderEpoch {
+        didSet { precondition(leaderEpoch >= oldValue, "leader epochs never fall") }
+    }
     /// The first offset that consumers do not see yet.
     public private(set) var highWatermark: Int64
     /// While this is set, the high watermark does not advance. `advance` has to be called afterwards.
@@ -174,6 +176,10 @@ public final class Partition {
             isActive: isActive)
         guard let wanted, let epochs = leadership?.epochs else { return nil }
         precondition(epochs.leader == leaderEpoch, "a leader proposes only in its present epoch")
+        precondition(wanted.contains { $0.node == node }, "a leader is one of the in-sync replicas that it proposes")
+        precondition(
+            wanted.allSatisfy { leadership?.holdsBackHighWatermark($0.node) == true },
+            "the high watermark waits for a replica from the moment at which it is proposed")
         return InSyncProposal(
             topicID: topicID, partition: id.partition, leaderEpoch: epochs.leader, partitionEpoch: epochs.partition,
             inSyncReplicas: wanted)

@@ -71,6 +71,7 @@ struct FileRing {
     mutating func place(payload: Int) -> FramePlace {
         let size = FrameHeader.frameSize(payload: payload) + FrameHeader.blockSize
         if size > spaceInCurrent, let index = free.firstIndex(where: { size <= $0.size }) {
+            precondition(free[index].endFrame <= firstNeeded, "no frame is overwritten that a replay would need")
             if let current { full.append(current) }
             current = free.remove(at: index)
             position = 0
@@ -107,7 +108,8 @@ struct FileRing {
     /// The writes of the checkpoint's frames are durable in their segments.
     mutating func endCheckpoint() {
         guard let ended = checkpoint.take() else { preconditionFailure("no checkpoint is under way") }
-        (firstNeeded, checkpointedBytes) = ended
+        firstNeeded = ended.endFrame
+        checkpointedBytes = ended.bytes
         if PlantedBug.checkpointCoversLaterFrames.isOn { firstNeeded = nextFrame }
     }
 }

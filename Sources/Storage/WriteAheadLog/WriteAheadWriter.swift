@@ -43,6 +43,7 @@ public struct WriteAheadWriter {
     ///   entries all the same.
     /// - Throws: if the write or the sync fails otherwise. The writer must not be used any more.
     public mutating func append(_ entries: [Buffer]) throws(FileError) -> Bool {
+        precondition(!hasFailedFrame || entries.isEmpty, "a failed frame is overwritten before entries get its number")
         let length = entries.reduce(0) { $0 + $1.count }
         let place = ring.place(payload: length)
         let header = FrameHeader(

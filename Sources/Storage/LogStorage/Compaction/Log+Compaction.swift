@@ -114,6 +114,11 @@ extension Log {
             first + replacement.replaced.count < segments.segments.count
         else { preconditionFailure("no segment goes while its log is compacted") }
         let replaced = first..<(first + replacement.replaced.count)
+        let replacedEnd = segments.segments[replaced.upperBound - 1].nextOffset
+        let firstUnreleased = syncState.writeAhead.unreleased?.lowerBound ?? .max
+        precondition(
+            replacedEnd <= firstUnreleased || PlantedBug.compactionBeforeRelease.isOn,
+            "no segment is replaced while a replay would write to it")
         if segments.segments[replaced].contains(where: { !$0.abortedTransactions.isEmpty }) {
             syncState.dirty.transactionChecksums = true
         }

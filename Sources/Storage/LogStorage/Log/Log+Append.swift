@@ -159,6 +159,7 @@ extension Log {
 
     /// Called when the roll behind a segment cannot be reverted any more: the next sync completes its files.
     func sealed(_ index: Int, with snapshot: WaitingSnapshot) {
+        precondition(index < segments.segments.count - 1, "a segment is sealed only when another one follows it")
         segments.segments[index].addTimeIndexEntry()
         segments.segments[index].isSealed = true
         segments.segments[index].needsSealing = true

@@ -178,6 +178,12 @@ extension Log {
     }
 
     private func remove(_ deleted: [DeletedSegment], newStart: Int64) -> SegmentDeletion {
+        precondition(!postponesRetention, "no segment is deleted during a sync, a compaction or a truncation")
+        let loggedEnd = syncState.writeAhead.unreleased?.upperBound ?? .min
+        precondition(
+            isRetired || deleted.allSatisfy { min($0.nextOffset, loggedEnd) <= syncedOffset },
+            "no segment is deleted while only the write-ahead log has a part of it")
+        precondition(deleted.count < segments.segments.count, "a log keeps a segment, whose name is its end")
         segments.segments.removeFirst(deleted.count)
         generation += 1
         localStartOffset = newStart

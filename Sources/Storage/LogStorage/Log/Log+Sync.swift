@@ -50,6 +50,7 @@ extension Log {
         }
         if includingActive, snapshots.isDue, staged.isEmpty { snapshotProducers() }
         let (newSnapshots, obsoleteSnapshots) = snapshots.beginSync(upTo: upTo) { segments.index(of: $0) != nil }
+        precondition(newSnapshots.allSatisfy { $0.offset <= upTo }, "a snapshot follows the sync of its records")
         return LogSync(
             upTo: upTo, files: files, needsVolumeSync: dirty.closedFiles, seals: seals,
             leaderEpochs: dirty.leaderEpochs && !PlantedBug.leaderEpochsNotStored.isOn ? epochs.encode() : nil,
