@@ -40,7 +40,8 @@ package struct ClientSettings {
             inlined[key] = values[key]
         }
         let tls = try TLSSettings { values[$0] }
-        let (identity, authorities) = try (tls.identities().first, tls.authorities())
+        let identity = try tls.identities().first
+        let authorities = try tls.authorities()
         (inlined["ssl.keystore.key"], inlined["ssl.keystore.certificate.chain"]) = (
             identity?.keyPEM, identity?.chainPEM
         )

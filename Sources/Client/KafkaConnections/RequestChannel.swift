@@ -100,7 +100,8 @@ struct RequestChannel {
     /// The bytes to send: those of the writer, with the requests' insertions in their places.
     mutating func takeFrames(_ writer: consuming ByteWriter) -> [Slice] {
         let written = writer.finish()
-        var (slices, start): ([Slice], Int) = ([], 0)
+        var slices: [Slice] = []
+        var start = 0
         for (position, bytes) in exchange(&insertions, with: []) {
             slices += [Slice(buffer: written, offset: start, count: position - start), bytes]
             start = position
@@ -142,7 +143,8 @@ struct RequestChannel {
 
     /// The connection is gone: takes out every request, in order. The broker may have done what was sent.
     mutating func closed() -> (sent: [OutgoingRequest], unsent: [OutgoingRequest]) {
-        var (sent, unsent): ([OutgoingRequest], [OutgoingRequest]) = ([], [])
+        var sent: [OutgoingRequest] = []
+        var unsent: [OutgoingRequest] = []
         while let request = pending.popFirst()?.request { sent.append(request) }
         while let request = waiting.popFirst() { unsent.append(request) }
         state = .connecting

@@ -19,7 +19,8 @@ package final class ControlThread {
     /// nil for a broker that is alone.
     private var cluster: ClusterMember?
     /// Moves the metadata to etcd, and back.
-    private var (migrationToEtcd, migrationFromEtcd): (MigrationToEtcd?, MigrationFromEtcd?)
+    private var migrationToEtcd: MigrationToEtcd?
+    private var migrationFromEtcd: MigrationFromEtcd?
     private var contacts: [ShardContacts] = []
     private var isolation: IsolationWatch?
     private let publisher = MetadataPublisher()

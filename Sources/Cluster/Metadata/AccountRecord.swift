@@ -96,7 +96,8 @@ extension ByteCursor {
     }
 
     fileprivate mutating func credential() throws(DecodeError) -> ScramCredential {
-        let (mechanism, iterations) = try (mechanism(), int32())
+        let mechanism = try mechanism()
+        let iterations = try int32()
         guard ScramMechanism.iterations.contains(iterations) else { throw .invalidNumber }
         return try ScramCredential(
             mechanism, ScramSalting(salt: bytes(compact: true), iterations: iterations),

@@ -94,7 +94,9 @@ extension MirrorRecord {
             self = id.isZero ? .schemaOrigins(mirror: topic.mirror, topic.sourceName) : .topic(id, topic)
         case .notes: self = try .notes(cursor.uuid(), partition: cursor.int32(), MirroredPartitionState(from: &cursor))
         case .rule:
-            let (mirror, rule, isHeld) = try (cursor.field(), MirroredRule(from: &cursor), cursor.bool())
+            let mirror = try cursor.field()
+            let rule = try MirroredRule(from: &cursor)
+            let isHeld = try cursor.bool()
             if mirror.utf8.first == UInt8(ascii: "/") {
                 self = .ruleOrigins(rule, isHeld ? String(decoding: mirror.utf8.dropFirst(), as: UTF8.self) : nil)
             } else {
@@ -125,12 +127,14 @@ extension MirroredPartitionState {
     fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
         halt = try cursor.optionalField()
         gaps = try cursor.elements(minimumSize: 16) { cursor throws(DecodeError) in
-            let (start, end) = try (cursor.int64(), cursor.int64())
+            let start = try cursor.int64()
+            let end = try cursor.int64()
             guard start >= 0, start <= end else { throw .invalidNumber }
             return start..<end
         }
         guard try cursor.bool() else { return }
-        let (offset, sourceEnd) = try (cursor.int64(), cursor.int64())
+        let offset = try cursor.int64()
+        let sourceEnd = try cursor.int64()
         guard (0...MirrorEnd.offsetLimit).contains(offset) else { throw .invalidNumber }
         let transactions = try cursor.elements(minimumSize: 18) { cursor throws(DecodeError) in
             try MirrorEnd.Transaction(

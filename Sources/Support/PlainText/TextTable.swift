@@ -113,7 +113,8 @@ extension String {
     }
 
     fileprivate func wrapped(to width: Int) -> [String] {
-        var (lines, rest) = ([String](), self[...])
+        var lines: [String] = []
+        var rest = self[...]
         while !rest.dropFirst(width).isEmpty {
             let head = rest.prefix(width)
             let separator = head.lastIndex(of: " ") ?? head.lastIndex(where: ",./".contains)

@@ -116,7 +116,8 @@ extension EventLoop {
 
     @inlinable
     func attach<Message: Sendable>(_ queue: MailboxQueue<Message>, _ receive: @escaping (Message) -> Void) {
-        var (batch, next): ([Message], Int) = ([], 0)
+        var batch: [Message] = []
+        var next = 0
         /// Returns false if messages of the batch are left for the next tick.
         func deliver() -> Bool {
             let start = batch.count - next > 1 ? MonotonicTime.current() : now

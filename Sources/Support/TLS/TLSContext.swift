@@ -83,7 +83,8 @@ public final class TLSContext: Sendable {
     }
 
     private func chooseAlgorithms(_ settings: TLSSettings) throws(TLSError) {
-        var (suites12, suites13): ([String], [String]) = ([], [])
+        var suites12: [String] = []
+        var suites13: [String] = []
         for suite in settings.cipherSuites.isEmpty ? TLSContext.defaultSuites : settings.cipherSuites {
             // Java has IANA's names, librdkafka OpenSSL's. They are the same for TLS 1.3.
             let name = suite.hasPrefix("TLS_") ? String(cString: OPENSSL_cipher_name(suite)) : suite

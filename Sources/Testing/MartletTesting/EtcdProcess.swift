@@ -16,8 +16,10 @@ final class EtcdProcess {
     ///   - directory: for the data; it must exist.
     init(_ program: String?, in directory: String) throws(TestBrokerError) {
         let (path, data) = (try EtcdProcess.find(program ?? "etcd"), "\(directory)/etcd")
-        (client, peer) = (try ReservedPort(), try ReservedPort())
-        let (clientURL, peerURL) = ("http://\(client.address)", "http://\(peer.address)")
+        client = try ReservedPort()
+        peer = try ReservedPort()
+        let clientURL = "http://\(client.address)"
+        let peerURL = "http://\(peer.address)"
         let arguments = [
             path, "--name", "test", "--data-dir", data, "--listen-client-urls", clientURL, "--advertise-client-urls",
             clientURL, "--listen-peer-urls", peerURL, "--initial-advertise-peer-urls", peerURL, "--initial-cluster",

@@ -146,7 +146,8 @@ private struct Message {
         let (checksum, covered) = (try cursor.uint32(), cursor.rest)
         let computed = crc32(0, covered.baseAddress?.assumingMemoryBound(to: UInt8.self), UInt32(covered.count))
         guard entry.isLegacy, computed == UInt(checksum) else { throw .invalidNumber }
-        (offset, magic) = (entry.offset, try cursor.int8())
+        offset = entry.offset
+        magic = try cursor.int8()
         let attributes = try cursor.uint8()
         guard let codec = Compression(rawValue: attributes & 7), codec != .zstd else { throw .unsupportedVersion }
         (compression, isLogAppendTime) = (codec, magic == 1 && attributes & 8 != 0)
@@ -155,7 +156,8 @@ private struct Message {
             guard let length = try cursor.bytesLength(compact: false) else { return nil }
             return try cursor.take(length)
         }
-        (key, value) = try (field(), field())
+        key = try field()
+        value = try field()
         guard cursor.remaining == 0 else { throw .invalidLength }
     }
 }

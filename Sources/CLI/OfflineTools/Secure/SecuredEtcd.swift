@@ -14,7 +14,9 @@ struct SecuredEtcd {
     private var user: String { "martlet-\(address.name)" }
 
     init(_ text: String, _ folder: SecurityFolder) throws {
-        (self.text, self.folder, address) = (text, folder, try EtcdAddress(text))
+        self.text = text
+        self.folder = folder
+        address = try EtcdAddress(text)
     }
 
     /// Writes the files of etcd and of one broker. Returns what is to be done at etcd, the first time.

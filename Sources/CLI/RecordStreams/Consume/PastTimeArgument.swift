@@ -7,7 +7,8 @@ package struct PastTimeArgument: ExpressibleByArgument {
     private let time: StartArgument
 
     package init(argument: String) throws(InvalidArgument) {
-        (argumentText, time) = (argument, (try? StartArgument(argument: argument)) ?? .end)
+        argumentText = argument
+        time = (try? StartArgument(argument: argument)) ?? .end
         switch time {
         case .time, .ago: break
         default:

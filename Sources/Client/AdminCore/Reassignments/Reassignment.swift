@@ -183,7 +183,8 @@ package final class Reassignment {
     private func reportProgress(_ moving: [TopicPartition: OngoingReassignment]) {
         guard measuresProgress, !transfers.isEmpty else { return pollAgain() }
         client.admin.cluster.replicaSizes(of: transfers.keys.sorted()[...]) { sizes in
-            var (transferred, total): (Int64, Int64) = (0, 0)
+            var transferred: Int64 = 0
+            var total: Int64 = 0
             for (broker, partitions) in self.transfers {
                 for (partition, size) in partitions {
                     total += size

@@ -61,7 +61,8 @@ extension TopicSummary {
         (partitionCount, replicationFactor) = (Int(topic.partitionCount), Int(topic.replicationFactor))
         (underReplicated, offline) = (Int(topic.underReplicated), Int(topic.offline))
         let isComplete = rows.sum(\.leaderCount) == topic.partitionCount
-        (size, records) = isComplete ? (rows.sum(\.leaderBytes), rows.sum(\.leaderRecords)) : (nil, nil)
+        size = isComplete ? rows.sum(\.leaderBytes) : nil
+        records = isComplete ? rows.sum(\.leaderRecords) : nil
         rates = rows.map(\.rates).sum
         restorePointAgeMs = rows.map(\.restorePointAgeMs).filter { $0 >= 0 }.min()
         let extents = rows.flatMap { $0.partitions }.map { row in

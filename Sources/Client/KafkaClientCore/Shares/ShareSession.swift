@@ -54,7 +54,11 @@ final class ShareSession {
         guard !isBusy else { return }
         if epoch == ShareSessionEpoch.initial, let closed = onClose.take() { return closed() }
         guard onClose != nil || !wanted.isEmpty || !unsent.isEmpty else { return }
-        (isBusy, sent, waiters) = (true, exchange(&unsent, with: Acknowledgements()), ([], waiters.unsent))
+        isBusy = true
+        sent = unsent
+        unsent = Acknowledgements()
+        waiters.sent = waiters.unsent
+        waiters.unsent = []
         // The response to a fetch may wait for records.
         if wanted.isEmpty || sent.hasRenewal || sent.hasOwnFields || !waiters.sent.isEmpty {
             acknowledge(consumer)

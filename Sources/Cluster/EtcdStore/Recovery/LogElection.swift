@@ -68,7 +68,8 @@ extension PartitionState {
         let settled = winners.filter { !addingReplicas.contains($0) }
         let able = settled.isEmpty ? winners : settled
         addingReplicas.removeAll(where: able.contains)
-        (inSyncReplicas, eligibleLeaderReplicas) = hasEligibleReplicas ? ([], able) : (able, [])
+        inSyncReplicas = hasEligibleReplicas ? [] : able
+        eligibleLeaderReplicas = hasEligibleReplicas ? able : []
         (leader, lastKnownLeader) = (.none, able.first ?? .none)
     }
 }

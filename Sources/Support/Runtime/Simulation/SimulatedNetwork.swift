@@ -196,7 +196,8 @@ final class SimulatedNetwork {
             return add(.end(end))
         }
         let accepted = End(process: listener.process, local: address, peer: local, settled: arrival)
-        (end.other, accepted.other) = (accepted, end)
+        end.other = accepted
+        accepted.other = end
         listener.waiting.append(accepted)
         arrivals.add(arrival, listener)
         return add(.end(end))

@@ -65,7 +65,8 @@ struct ConfiguredTopology {
 
     /// A repartition topic without a count of its own gets the largest one of the inputs that feed it. nil if one gets none.
     static func repartitionCounts(_ topology: StreamsTopology, source: (String) -> Int32?) -> [String: Int32]? {
-        var (counts, readers): ([String: Int32], [String: [Int]]) = ([:], [:])
+        var counts: [String: Int32] = [:]
+        var readers: [String: [Int]] = [:]
         var seeds: [(count: Int32, subtopology: Int)] = []
         for (index, subtopology) in topology.subtopologies.enumerated() {
             for topic in subtopology.repartitionSourceTopics {

@@ -16,7 +16,8 @@ public struct OffsetRequests {
     /// nil after the last request, and if no group has offsets.
     public mutating func next(offsets: (_ group: String) -> [MirrorCommand.SourceOffset]) -> MirrorCommand? {
         guard !groups.isEmpty else { return nil }
-        var (rows, size): ([MirrorCommand.SourceOffset], Int) = ([], 0)
+        var rows: [MirrorCommand.SourceOffset] = []
+        var size = 0
         while size < OffsetRequests.enoughOffsets, let group = groups.popFirst() {
             let own = offsets(group)
             rows += own

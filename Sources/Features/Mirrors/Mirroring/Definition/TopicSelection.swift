@@ -18,7 +18,9 @@ public struct TopicSelection: Sendable, Equatable {
     ///
     /// - Throws: `InvalidMirror` if a pattern or the prefix is invalid, or `included` is empty.
     public init(included: String, excluded: String = "", prefix: String = "") throws(InvalidMirror) {
-        (self.included, self.excluded, self.prefix) = try (NamePatterns(included), NamePatterns(excluded), prefix)
+        self.included = try NamePatterns(included)
+        self.excluded = try NamePatterns(excluded)
+        self.prefix = prefix
         if self.included.isEmpty { throw InvalidMirror("name a topic, or '*' for all") }
         if TopicName.problem(with: prefix + "x") != nil || prefix.hasPrefix("__") {
             throw InvalidMirror("'\(prefix)' cannot be the beginning of a topic's name")

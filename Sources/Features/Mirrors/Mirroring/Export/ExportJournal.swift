@@ -47,7 +47,8 @@ public struct ExportJournal {
             sourceName: String(decoding: cursor.take(Int(cursor.unsignedVarint())), as: UTF8.self),
             sourceId: cursor.uuid(), targetId: cursor.uuid(), position: cursor.offset(), targetEnd: cursor.offset())
         table.leaderEpoch = leaderEpoch
-        (table.knownFrom, table.firstPage) = try (cursor.offset(), cursor.offset())
+        table.knownFrom = try cursor.offset()
+        table.firstPage = try cursor.offset()
         table.storedPages = try table.firstPage..<table.firstPage + cursor.offset()
         for number in table.storedPages { try table.pages.append(RangePage(stored: values["\(key)/\(number)"] ?? [])) }
         table.newest = try cursor.ranges()
