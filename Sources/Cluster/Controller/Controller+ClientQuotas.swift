@@ -66,9 +66,7 @@ extension Controller {
     /// Refuses a quota of another cluster that no request could set here.
     func checkMirroredQuota(_ key: String, _ value: Double, of mirrored: ClientQuotaEntity) throws(ControllerError) {
         let parts = mirrored.parts.map { part in
-            var named = AlterClientQuotasRequest.EntityData()
-            (named.entityType, named.entityName) = (part.kind.name, part.name?.text)
-            return named
+            AlterClientQuotasRequest.EntityData(entityType: part.kind.name, entityName: part.name?.text)
         }
         try check(key, value, of: entity(parts))
     }

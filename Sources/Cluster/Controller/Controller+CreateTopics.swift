@@ -70,9 +70,7 @@ extension Controller {
                 chosenReplicationFactor(ofInternal: name)
                 ?? Int16(clamping: min(max(image.brokers.count, 1), ClusterDefaults.automaticFactor))
             topic.configs = own.settings.sorted { $0.key < $1.key }.map { key, value in
-                var config = CreateTopicsRequest.CreatableTopicConfig()
-                (config.name, config.value) = (key, value)
-                return config
+                CreateTopicsRequest.CreatableTopicConfig(name: key, value: value)
             }
         }
         return topic

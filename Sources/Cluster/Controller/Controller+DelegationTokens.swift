@@ -88,10 +88,9 @@ extension Controller {
 
 extension CreateDelegationTokenResponse {
     public init(_ error: ErrorCode, owner: Principal, requester: Principal) {
-        self.init()
-        errorCode = error
-        (principalType, principalName) = (owner.type.text, owner.name.text)
-        (tokenRequesterPrincipalType, tokenRequesterPrincipalName) = (requester.type.text, requester.name.text)
+        self.init(
+            errorCode: error, principalType: owner.type.text, principalName: owner.name.text,
+            tokenRequesterPrincipalType: requester.type.text, tokenRequesterPrincipalName: requester.name.text)
     }
 }
 

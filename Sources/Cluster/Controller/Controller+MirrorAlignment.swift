@@ -112,15 +112,12 @@ private struct TopicAlignment {
                 source.partitionCount > limit ? "it has more than \(limit) partitions" : "it follows in the next round")
         }
         let brokers = Int16(clamping: image.brokers.count)
-        var topic = CreateTopicsRequest.CreatableTopic()
-        (topic.name, topic.numPartitions) = (name, source.partitionCount)
+        var topic = CreateTopicsRequest.CreatableTopic(name: name, numPartitions: source.partitionCount)
         let factor = max(min(source.replicationFactor, brokers), controller.defaultReplicationFactor)
         topic.replicationFactor = controller.topicPolicy.replicaCount(nearestTo: factor, of: name)
         let wanted = mirroredSettings(of: source, replicationFactor: topic.replicationFactor)
         topic.configs = wanted.map { key, value in
-            var config = CreateTopicsRequest.CreatableTopicConfig()
-            (config.name, config.value) = (key, value)
-            return config
+            CreateTopicsRequest.CreatableTopicConfig(name: key, value: value)
         }
         var request = CreateTopicsRequest()
         request.topics = [topic]
@@ -182,8 +179,7 @@ private struct TopicAlignment {
     ) throws(ControllerError) {
         updateSettings(of: topic, source)
         guard source.partitionCount > topic.partitions.count else { return }
-        var request = CreatePartitionsRequest.CreatePartitionsTopic()
-        (request.count, request.assignments) = (source.partitionCount, nil)
+        let request = CreatePartitionsRequest.CreatePartitionsTopic(count: source.partitionCount, assignments: nil)
         do {
             let partitions = try controller.addPartitions(
                 request, to: topic, atMost: partitionBudget, using: &generator)

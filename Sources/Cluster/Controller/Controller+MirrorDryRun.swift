@@ -29,9 +29,7 @@ extension Controller {
             if round.records.isEmpty || round.reply.remarks.isEmpty { break }
         }
         status.topics = next.image.mirroredTopics(of: mirror).map { topic, mirrored in
-            var row = MirroredTopicStatus()
-            (row.name, row.sourceName) = (topic.name, mirrored.sourceName)
-            return row
+            MirroredTopicStatus(name: topic.name, sourceName: mirrored.sourceName)
         }
         return status
     }

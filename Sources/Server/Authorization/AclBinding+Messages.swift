@@ -73,10 +73,10 @@ extension DescribeAclsResponse {
     public var rulesWithOrigins: [(rule: AclBinding, origins: String)] {
         resources.flatMap { resource in
             resource.acls.compactMap { entry -> (rule: AclBinding, origins: String)? in
-                var row = CreateAclsRequest.AclCreation()
-                (row.resourceType, row.resourceName) = (resource.resourceType, resource.resourceName)
-                (row.resourcePatternType, row.principal, row.host) = (resource.patternType, entry.principal, entry.host)
-                (row.operation, row.permissionType) = (entry.operation, entry.permissionType)
+                let row = CreateAclsRequest.AclCreation(
+                    resourceType: resource.resourceType, resourceName: resource.resourceName,
+                    resourcePatternType: resource.patternType, principal: entry.principal, host: entry.host,
+                    operation: entry.operation, permissionType: entry.permissionType)
                 return (try? AclBinding(row)).map { ($0, entry.origins) }
             }
         }

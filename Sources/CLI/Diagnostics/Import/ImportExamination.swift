@@ -113,8 +113,7 @@ package final class ImportExamination {
 
     /// Brokers before Kafka 2.3 do not tell.
     private func queryRights(_ next: @escaping () -> Void) {
-        var request = MetadataRequest()
-        (request.topics, request.allowAutoTopicCreation) = (nil, false)
+        let request = MetadataRequest(topics: nil, allowAutoTopicCreation: false)
         let keep = note(.rights, next) { (response: MetadataResponse) in
             let (untold, read) = (Int32.min, Int32(1) << AclOperation.read.rawValue)
             let refused = response.topics.filter { $0.topicAuthorizedOperations & (untold | read) == 0 }

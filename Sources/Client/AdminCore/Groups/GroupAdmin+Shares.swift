@@ -152,9 +152,8 @@ extension GroupAdmin {
             var topic = AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic()
             topic.topicName = name
             topic.partitions = entries.map {
-                var row = AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestPartition()
-                (row.partitionIndex, row.startOffset) = ($0.key.partition, $0.value)
-                return row
+                AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestPartition(
+                    partitionIndex: $0.key.partition, startOffset: $0.value)
             }
             return topic
         }
@@ -184,9 +183,7 @@ extension DescribeShareGroupOffsetsRequest {
         self.init()
         includeDetails = includesDetails
         groups = names.map {
-            var row = DescribeShareGroupOffsetsRequestGroup()
-            (row.groupId, row.topics) = ($0, nil)
-            return row
+            DescribeShareGroupOffsetsRequestGroup(groupId: $0, topics: nil)
         }
     }
 }

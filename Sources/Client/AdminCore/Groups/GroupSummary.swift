@@ -236,9 +236,7 @@ extension GroupAdmin {
         func request(_ names: [String]) -> OffsetFetchRequest {
             var request = OffsetFetchRequest()
             request.groups = names.map {
-                var row = OffsetFetchRequest.OffsetFetchRequestGroup()
-                (row.groupId, row.topics) = ($0, nil)
-                return row
+                OffsetFetchRequest.OffsetFetchRequestGroup(groupId: $0, topics: nil)
             }
             return request
         }

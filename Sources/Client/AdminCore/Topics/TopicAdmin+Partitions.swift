@@ -32,8 +32,7 @@ extension TopicAdmin {
 
     /// Waits some seconds at most until each broker knows so many partitions of a topic. They learn of a change one by one.
     package func awaitPartitions(of topic: String, count: Int, completion: @escaping () -> Void) {
-        var request = MetadataRequest()
-        (request.topics, request.allowAutoTopicCreation) = ([.init(name: topic)], false)
+        let request = MetadataRequest(topics: [.init(name: topic)], allowAutoTopicCreation: false)
         func lag(_ response: MetadataResponse) -> ErrorCode {
             guard let row = response.topics.first, row.partitions.count < count else { return .none }
             return row.errorCode == .none ? .unknownTopicOrPartition : row.errorCode

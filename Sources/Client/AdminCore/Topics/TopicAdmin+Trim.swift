@@ -54,9 +54,7 @@ extension TopicAdmin {
             var topic = DeleteRecordsRequest.DeleteRecordsTopic()
             topic.name = name
             topic.partitions = moves.map {
-                var row = DeleteRecordsRequest.DeleteRecordsPartition()
-                (row.partitionIndex, row.offset) = ($0.partition.partition, $0.to)
-                return row
+                DeleteRecordsRequest.DeleteRecordsPartition(partitionIndex: $0.partition.partition, offset: $0.to)
             }
             return topic
         }

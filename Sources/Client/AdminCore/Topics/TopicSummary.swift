@@ -101,8 +101,7 @@ extension TopicAdmin {
         _ names: [String]? = nil, withPartitions: Bool = false,
         completion: @escaping AdminCompletion<PartialList<TopicSummary>>
     ) {
-        var request = DescribeUsageRequest()
-        (request.topics, request.includePartitions) = (names, withPartitions)
+        let request = DescribeUsageRequest(topics: names, includePartitions: withPartitions)
         client.describeUsage(request) { result in
             guard case .failure(let error) = result, error.code == .unsupportedVersion else {
                 return completion(

@@ -27,8 +27,8 @@ extension TransactionAdmin {
         for transaction: OpenTransaction, completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         let partition = transaction.partition
-        var topic = WriteTxnMarkersRequest.WritableTxnMarkerTopic()
-        (topic.name, topic.partitionIndexes) = (partition.topic, [partition.partition])
+        let topic = WriteTxnMarkersRequest.WritableTxnMarkerTopic(
+            name: partition.topic, partitionIndexes: [partition.partition])
         var marker = WriteTxnMarkersRequest.WritableTxnMarker()
         marker.producerId = transaction.producerId
         marker.producerEpoch = transaction.producerEpoch
@@ -87,9 +87,7 @@ extension TransactionAdmin {
     ) {
         var request = DescribeProducersRequest()
         request.topics = partitions.byTopic.map { name, indexes in
-            var topic = DescribeProducersRequest.TopicRequest()
-            (topic.name, topic.partitionIndexes) = (name, indexes)
-            return topic
+            DescribeProducersRequest.TopicRequest(name: name, partitionIndexes: indexes)
         }
         client.attempt(request, to: .node(node), timeout: client.configuration.callTimeout) { result in
             completion(

@@ -13,8 +13,7 @@ package struct UsageAdmin {
         of topic: String? = nil, withInternal: Bool = false,
         completion: @escaping AdminCompletion<PartialList<ClientSummary>>
     ) {
-        var request = DescribeUsageRequest()
-        (request.topics, request.includeClients) = ([], true)
+        let request = DescribeUsageRequest(topics: [], includeClients: true)
         let described = orFail(completion) { (usages: PartialList<BrokerUsage>) in
             let clients = usages.items.flatMap { broker, usage in
                 usage.clients.map { ClientSummary(broker: broker, connection: $0) }
@@ -46,8 +45,7 @@ package struct UsageAdmin {
 
     /// The brokers with their rates and disks, and the sums of all topics.
     package func overview(completion: @escaping AdminCompletion<ClusterOverview>) {
-        var request = DescribeUsageRequest()
-        (request.topics, request.includeBroker) = (nil, true)
+        let request = DescribeUsageRequest(topics: nil, includeBroker: true)
         let found = orFail(completion) { (brokers: [RegisteredBroker]) in
             client.describeUsage(request) { result in completion(result.map { ClusterOverview(brokers, $0) }) }
         }

@@ -35,17 +35,13 @@ extension Client {
                     var requested = OffsetFetchRequest.OffsetFetchRequestGroup()
                     requested.groupId = group
                     requested.topics = byTopic?.map { topic, partitions in
-                        var row = OffsetFetchRequest.OffsetFetchRequestTopics()
-                        (row.name, row.partitionIndexes) = (topic, partitions)
-                        return row
+                        OffsetFetchRequest.OffsetFetchRequestTopics(name: topic, partitionIndexes: partitions)
                     }
                     request.groups = [requested]
                 } else {
                     request.groupId = group
                     request.topics = byTopic?.map { topic, partitions in
-                        var row = OffsetFetchRequest.OffsetFetchRequestTopic()
-                        (row.name, row.partitionIndexes) = (topic, partitions)
-                        return row
+                        OffsetFetchRequest.OffsetFetchRequestTopic(name: topic, partitionIndexes: partitions)
                     }
                 }
             },

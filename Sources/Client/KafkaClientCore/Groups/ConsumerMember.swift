@@ -99,9 +99,7 @@ final class ConsumerMember: GroupMember {
         request.subscribedTopicNames = topics
         request.serverAssignor = configuration.serverAssignor
         request.topicPartitions = Dictionary(grouping: claimed, by: \.topicID).map { id, keys in
-            var topic = ConsumerGroupHeartbeatRequest.TopicPartitions()
-            (topic.topicId, topic.partitions) = (id, keys.map(\.partition))
-            return topic
+            ConsumerGroupHeartbeatRequest.TopicPartitions(topicId: id, partitions: keys.map(\.partition))
         }
         send(request, timeout: configuration.heartbeatTimeout) { [weak self] result in
             guard let self, !isClosed else { return }

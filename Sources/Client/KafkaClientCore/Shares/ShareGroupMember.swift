@@ -32,10 +32,8 @@ final class ShareGroupMember {
     }
 
     private func send(_ completion: @escaping (Result<ShareGroupHeartbeatResponse, ClientError>) -> Void) {
-        var request = ShareGroupHeartbeatRequest()
-        (request.groupId, request.memberId, request.memberEpoch, request.subscribedTopicNames) = (
-            group, id, epoch, topics
-        )
+        let request = ShareGroupHeartbeatRequest(
+            groupId: group, memberId: id, memberEpoch: epoch, subscribedTopicNames: topics)
         client.callCoordinator(of: .group(group), request, timeout: .seconds(10), purpose: .group) { [group] in
             completion(
                 $0.flatMap {

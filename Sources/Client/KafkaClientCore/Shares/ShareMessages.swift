@@ -109,11 +109,9 @@ extension ShareFetchRequest {
         group: String, member: String, adding added: Set<PartitionKey>,
         _ acknowledgements: Acknowledgements = Acknowledgements()
     ) {
-        self.init()
-        (groupId, memberId, minBytes, maxBytes, shareAcquireMode) = (
-            group, member, 1, 4 << 20, ShareAcquireMode.recordLimit.rawValue
-        )
-        skipsGaps = true
+        self.init(
+            groupId: group, memberId: member, minBytes: 1, maxBytes: 4 << 20,
+            shareAcquireMode: ShareAcquireMode.recordLimit.rawValue, skipsGaps: true)
         topics = Dictionary(grouping: added.union(acknowledgements.partitions), by: \.topicID).map { id, keys in
             var topic = FetchTopic()
             topic.topicId = id
@@ -135,17 +133,14 @@ extension ShareFetchRequest {
 
     mutating func forget(_ keys: Set<PartitionKey>) {
         forgottenTopicsData = Dictionary(grouping: keys, by: \.topicID).map {
-            var topic = ForgottenTopic()
-            (topic.topicId, topic.partitions) = ($0, $1.map(\.partition))
-            return topic
+            ForgottenTopic(topicId: $0, partitions: $1.map(\.partition))
         }
     }
 }
 
 extension ShareAcknowledgeRequest {
     init(group: String, member: String, _ acknowledgements: Acknowledgements) {
-        self.init()
-        (groupId, memberId, isRenewAck) = (group, member, acknowledgements.hasRenewal)
+        self.init(groupId: group, memberId: member, isRenewAck: acknowledgements.hasRenewal)
         for (id, keys) in Dictionary(grouping: acknowledgements.partitions, by: \.topicID) {
             var topic = AcknowledgeTopic()
             topic.topicId = id

@@ -41,9 +41,9 @@ enum DescribeDelegationTokenHandler {
         .DescribedDelegationToken?
     {
         guard let hmac = token.hmac(secretKey: secretKey) else { return nil }
-        var row = Response.DescribedDelegationToken()
-        (row.tokenId, row.hmac) = (token.id.text, hmac)
-        (row.principalType, row.principalName) = (token.owner.type.text, token.owner.name.text)
+        var row = Response.DescribedDelegationToken(
+            principalType: token.owner.type.text, principalName: token.owner.name.text, tokenId: token.id.text,
+            hmac: hmac)
         if version >= 3 {
             row.tokenRequesterPrincipalType = token.requester.type.text
             row.tokenRequesterPrincipalName = token.requester.name.text
@@ -51,9 +51,8 @@ enum DescribeDelegationTokenHandler {
         row.issueTimestamp = token.issuedMs
         (row.expiryTimestamp, row.maxTimestamp) = (token.expiryMs, token.latestExpiryMs)
         row.renewers = token.renewers.map { principal in
-            var renewer = Response.DescribedDelegationTokenRenewer()
-            (renewer.principalType, renewer.principalName) = (principal.type.text, principal.name.text)
-            return renewer
+            Response.DescribedDelegationTokenRenewer(
+                principalType: principal.type.text, principalName: principal.name.text)
         }
         return row
     }

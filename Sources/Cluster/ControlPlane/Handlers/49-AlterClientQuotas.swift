@@ -14,9 +14,7 @@ enum AlterClientQuotasHandler {
             response.entries = body.entries.map { entry in
                 var row = AlterClientQuotasResponse.EntryData(denial)
                 row.entity = entry.entity.map { part in
-                    var shown = AlterClientQuotasResponse.EntityData()
-                    (shown.entityType, shown.entityName) = (part.entityType, part.entityName)
-                    return shown
+                    AlterClientQuotasResponse.EntityData(entityType: part.entityType, entityName: part.entityName)
                 }
                 return row
             }

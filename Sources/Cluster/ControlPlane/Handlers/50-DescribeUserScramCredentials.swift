@@ -34,9 +34,8 @@ enum DescribeUserScramCredentialsHandler {
             }
             var row = row(user: user, error: .none, message: "")
             row.credentialInfos = ScramMechanism.allCases.compactMap { credentials[$0] }.map { credential in
-                var info = Response.CredentialInfo()
-                (info.mechanism, info.iterations) = (credential.mechanism.rawValue, credential.salting.iterations)
-                return info
+                Response.CredentialInfo(
+                    mechanism: credential.mechanism.rawValue, iterations: credential.salting.iterations)
             }
             return row
         }

@@ -105,9 +105,8 @@ struct GroupAdministration {
         var assignment = ConsumerGroupDescribeResponse.Assignment()
         let rows = partitions.ordered.compactMap { id, partitions in
             store.image.topics[id].map { topic in
-                var row = ConsumerGroupDescribeResponse.TopicPartitions()
-                (row.topicId, row.topicName, row.partitions) = (id, topic.name, partitions)
-                return row
+                ConsumerGroupDescribeResponse.TopicPartitions(
+                    topicId: id, topicName: topic.name, partitions: partitions)
             }
         }
         assignment.topicPartitions = rows.sorted { $0.topicName < $1.topicName }

@@ -42,32 +42,27 @@ public enum GroupRecord: CoordinatorRecord {
             key.groupId = group.text
             return try pair(key: key, value: nil as ConsumerGroupPartitionMetadataValue?, version: 0)
         case .consumerMember(let group, let member, let value):
-            var key = ConsumerGroupMemberMetadataKey()
-            (key.groupId, key.memberId) = (group.text, member.text)
+            let key = ConsumerGroupMemberMetadataKey(groupId: group.text, memberId: member.text)
             return try pair(key: key, value: value, version: 0)
         case .consumerTarget(let group, let value):
             var key = ConsumerGroupTargetAssignmentMetadataKey()
             key.groupId = group.text
             return try pair(key: key, value: value, version: 0)
         case .consumerTargetMember(let group, let member, let value):
-            var key = ConsumerGroupTargetAssignmentMemberKey()
-            (key.groupId, key.memberId) = (group.text, member.text)
+            let key = ConsumerGroupTargetAssignmentMemberKey(groupId: group.text, memberId: member.text)
             return try pair(key: key, value: value, version: 0)
         case .consumerCurrent(let group, let member, let value):
-            var key = ConsumerGroupCurrentMemberAssignmentKey()
-            (key.groupId, key.memberId) = (group.text, member.text)
+            let key = ConsumerGroupCurrentMemberAssignmentKey(groupId: group.text, memberId: member.text)
             return try pair(key: key, value: value, version: 0)
         case .kind(let group, let value):
             var key = GroupKindKey()
             key.groupId = group.text
             return try pair(key: key, value: value, version: 0)
         case .sharePartition(let group, let partition, let value):
-            var key = SharePartitionKey()
-            (key.groupId, key.topicId, key.partition) = (group.text, partition.topic, partition.partition)
+            let key = SharePartitionKey(groupId: group.text, topicId: partition.topic, partition: partition.partition)
             return try pair(key: key, value: value, version: 0)
         case .consumerPattern(let group, let pattern, let value):
-            var key = ConsumerGroupRegularExpressionKey()
-            (key.groupId, key.regularExpression) = (group.text, pattern.text)
+            let key = ConsumerGroupRegularExpressionKey(groupId: group.text, regularExpression: pattern.text)
             return try pair(key: key, value: value, version: 0)
         case .lagChunk(let key, let chunk): return (try key.encoded(), try chunk?.encoded())
         }

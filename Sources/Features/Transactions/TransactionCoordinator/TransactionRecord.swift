@@ -33,17 +33,13 @@ public struct TransactionRecord: CoordinatorRecord {
 
 extension TransactionLogValue {
     fileprivate init(_ transaction: Transaction) {
-        self.init()
-        (producerId, producerEpoch) = (transaction.producer.id, transaction.producer.epoch)
-        previousProducerId = transaction.previousProducerID ?? -1
-        nextProducerId = transaction.nextProducerID ?? -1
-        lastProducerEpoch = transaction.previousEpoch ?? -1
-        transactionTimeoutMs = transaction.timeoutMs
-        transactionStatus = transaction.state.rawValue
+        self.init(
+            producerId: transaction.producer.id, previousProducerId: transaction.previousProducerID ?? -1,
+            nextProducerId: transaction.nextProducerID ?? -1, producerEpoch: transaction.producer.epoch,
+            transactionTimeoutMs: transaction.timeoutMs, transactionStatus: transaction.state.rawValue,
+            lastProducerEpoch: transaction.previousEpoch ?? -1)
         transactionPartitions = transaction.partitions.topics.map { topic in
-            var row = PartitionsSchema()
-            (row.topic, row.partitionIds) = (topic.name.text, topic.partitions)
-            return row
+            PartitionsSchema(topic: topic.name.text, partitionIds: topic.partitions)
         }
         if transaction.state == .empty { transactionPartitions = nil }
         transactionStartTimestampMs = transaction.startTime

@@ -176,9 +176,7 @@ final class ClassicMember: GroupMember {
         request.protocolType = ConsumerProtocolBytes.protocolType
         request.protocolName = membership.assignor.rawValue
         request.assignments = assignments.sorted { $0.key < $1.key }.map { member, bytes in
-            var row = SyncGroupRequest.SyncGroupRequestAssignment()
-            (row.memberId, row.assignment) = (member.text, bytes)
-            return row
+            SyncGroupRequest.SyncGroupRequestAssignment(memberId: member.text, assignment: bytes)
         }
         sendToCoordinator(request, timeout: configuration.rebalanceTimeout + .seconds(5)) { [weak self] result in
             guard let self, !isClosed else { return }

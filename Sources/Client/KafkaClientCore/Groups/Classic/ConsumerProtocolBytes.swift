@@ -28,9 +28,7 @@ package enum ConsumerProtocolBytes {
     static func bytes(assigning partitions: [TopicPartition]) throws(EncodeError) -> [UInt8] {
         var assignment = ConsumerProtocolAssignment()
         assignment.assignedPartitions = partitions.sorted().byTopic.map { topic, partitions in
-            var row = ConsumerProtocolAssignment.TopicPartition()
-            (row.topic, row.partitions) = (topic, partitions)
-            return row
+            ConsumerProtocolAssignment.TopicPartition(topic: topic, partitions: partitions)
         }
         return try write(assignment, 0)
     }

@@ -71,9 +71,7 @@ extension PartitionSet {
     fileprivate var heartbeatAssignment: ConsumerGroupHeartbeatResponse.Assignment {
         var assignment = ConsumerGroupHeartbeatResponse.Assignment()
         assignment.topicPartitions = ordered.map { topic, partitions in
-            var row = ConsumerGroupHeartbeatResponse.TopicPartitions()
-            (row.topicId, row.partitions) = (topic, partitions)
-            return row
+            ConsumerGroupHeartbeatResponse.TopicPartitions(topicId: topic, partitions: partitions)
         }
         return assignment
     }

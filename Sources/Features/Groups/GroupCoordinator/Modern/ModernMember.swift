@@ -107,9 +107,7 @@ extension ModernMember.Metadata {
             var stored = ConsumerGroupMemberMetadataValue.ClassicMemberMetadata()
             stored.sessionTimeoutMs = classic.sessionTimeout
             stored.supportedProtocols = classic.protocols.map { offered in
-                var row = ConsumerGroupMemberMetadataValue.ClassicProtocol()
-                (row.name, row.metadata) = (offered.name.text, offered.metadata)
-                return row
+                ConsumerGroupMemberMetadataValue.ClassicProtocol(name: offered.name.text, metadata: offered.metadata)
             }
             return stored
         }
@@ -168,9 +166,7 @@ extension PartitionSet {
     var targetValue: ConsumerGroupTargetAssignmentMemberValue {
         var value = ConsumerGroupTargetAssignmentMemberValue()
         value.topicPartitions = ordered.map { topic, partitions in
-            var row = ConsumerGroupTargetAssignmentMemberValue.TopicPartition()
-            (row.topicId, row.partitions) = (topic, partitions)
-            return row
+            ConsumerGroupTargetAssignmentMemberValue.TopicPartition(topicId: topic, partitions: partitions)
         }
         return value
     }

@@ -78,8 +78,7 @@ struct OffsetManager {
         guard metadata.utf16.count <= store.rules.maximumMetadataBytes(of: request.group) else {
             return .offsetMetadataTooLarge
         }
-        var key = OffsetCommitKey()
-        (key.group, key.topic, key.partition) = (request.groupId, topic.name, partition.partitionIndex)
+        let key = OffsetCommitKey(group: request.groupId, topic: topic.name, partition: partition.partitionIndex)
         var value = OffsetCommitValue()
         value.offset = partition.committedOffset
         value.leaderEpoch = partition.committedLeaderEpoch

@@ -13,9 +13,7 @@ struct PendingOffsets {
         let partition: Int32
 
         var stored: OffsetCommitKey {
-            var key = OffsetCommitKey()
-            (key.group, key.topic, key.partition) = (group.text, topic.text, partition)
-            return key
+            OffsetCommitKey(group: group.text, topic: topic.text, partition: partition)
         }
     }
 

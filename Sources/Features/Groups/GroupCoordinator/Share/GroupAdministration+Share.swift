@@ -17,17 +17,14 @@ extension GroupAdministration {
     }
 
     private func describe(_ member: ModernMember) -> ShareGroupDescribeResponse.Member {
-        var row = ShareGroupDescribeResponse.Member()
-        (row.memberId, row.memberEpoch, row.rackId) = (
-            member.id.text, member.current.epoch, member.metadata.rackID?.text
-        )
-        (row.clientId, row.clientHost) = (member.metadata.clientID.text, member.metadata.host)
-        row.subscribedTopicNames = member.metadata.topics.sorted().map(\.text)
+        var row = ShareGroupDescribeResponse.Member(
+            memberId: member.id.text, rackId: member.metadata.rackID?.text, memberEpoch: member.current.epoch,
+            clientId: member.metadata.clientID.text, clientHost: member.metadata.host,
+            subscribedTopicNames: member.metadata.topics.sorted().map(\.text))
         row.assignment.topicPartitions = member.current.assigned.withoutEpochs.ordered.compactMap { id, partitions in
             guard let topic = store.image.topics[id] else { return nil }
-            var row = ShareGroupDescribeResponse.TopicPartitions()
-            (row.topicId, row.topicName, row.partitions) = (id, topic.name, partitions)
-            return row
+            return ShareGroupDescribeResponse.TopicPartitions(
+                topicId: id, topicName: topic.name, partitions: partitions)
         }
         return row
     }
@@ -35,7 +32,6 @@ extension GroupAdministration {
 
 extension ShareGroupDescribeResponse.DescribedGroup {
     init(group: String, refusal: MemberRefusal) {
-        self.init()
-        (groupId, errorCode, errorMessage) = (group, refusal.code, refusal.errorMessage)
+        self.init(errorCode: refusal.code, errorMessage: refusal.errorMessage, groupId: group)
     }
 }

@@ -35,9 +35,7 @@ extension ShareGroupHeartbeatRequest: ModernHeartbeat {
         }
         response.assignment = Response.Assignment()
         response.assignment?.topicPartitions = assigned.ordered.map {
-            var row = Response.TopicPartitions()
-            (row.topicId, row.partitions) = ($0, $1)
-            return row
+            Response.TopicPartitions(topicId: $0, partitions: $1)
         }
         return response
     }

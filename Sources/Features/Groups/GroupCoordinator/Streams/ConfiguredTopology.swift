@@ -163,14 +163,11 @@ struct ConfiguredTopology {
 
 extension CreateTopicsRequest.CreatableTopic {
     fileprivate init(_ topic: StreamsGroupHeartbeatRequest.TopicInfo, partitions: Int32) {
-        self.init()
-        (name, numPartitions, replicationFactor) = (
-            topic.name, partitions, topic.replicationFactor == 0 ? -1 : topic.replicationFactor
-        )
+        self.init(
+            name: topic.name, numPartitions: partitions,
+            replicationFactor: topic.replicationFactor == 0 ? -1 : topic.replicationFactor)
         configs = topic.topicConfigs.map {
-            var row = CreateTopicsRequest.CreatableTopicConfig()
-            (row.name, row.value) = ($0.key, $0.value)
-            return row
+            CreateTopicsRequest.CreatableTopicConfig(name: $0.key, value: $0.value)
         }
     }
 }

@@ -12,11 +12,10 @@ extension GroupAdministration {
         guard let group = store.modernIfAny(name), let topology = group.topology else {
             return .init(group: name.text, refusal: store.absence(of: name, as: .streams))
         }
-        var row = Response.DescribedGroup()
-        (row.groupId, row.groupState, row.groupEpoch, row.assignmentEpoch) = (
-            name.text, group.stateName, group.epoch, group.assignment.targetEpoch
-        )
-        row.topology = Response.Topology(ConfiguredTopology(topology: topology, topics: store.image.topics))
+        var row = Response.DescribedGroup(
+            groupId: name.text, groupState: group.stateName, groupEpoch: group.epoch,
+            assignmentEpoch: group.assignment.targetEpoch,
+            topology: Response.Topology(ConfiguredTopology(topology: topology, topics: store.image.topics)))
         row.members = group.orderedMembers.map {
             Response.Member(member: $0, target: group.assignment.targets[$0.id] ?? [:], topology: topology)
         }
@@ -28,8 +27,7 @@ extension GroupAdministration {
 
 extension StreamsGroupDescribeResponse.DescribedGroup {
     init(group: String, refusal: MemberRefusal) {
-        self.init()
-        (groupId, errorCode, errorMessage) = (group, refusal.code, refusal.errorMessage)
+        self.init(errorCode: refusal.code, errorMessage: refusal.errorMessage, groupId: group)
     }
 
     fileprivate mutating func add(_ stored: StoredTopologyDescription?) {
@@ -46,9 +44,9 @@ extension StreamsGroupDescribeResponse.DescribedGroup {
 extension Response.Topology {
     fileprivate init(_ configured: ConfiguredTopology) {
         func describe(_ topic: StreamsGroupHeartbeatRequest.TopicInfo) -> Response.TopicInfo {
-            var row = Response.TopicInfo()
-            (row.name, row.replicationFactor) = (topic.name, topic.replicationFactor)
-            row.partitions = configured.partitionCounts[topic.name] ?? topic.partitions
+            var row = Response.TopicInfo(
+                name: topic.name, partitions: configured.partitionCounts[topic.name] ?? topic.partitions,
+                replicationFactor: topic.replicationFactor)
             row.topicConfigs = topic.topicConfigs.map { .init(key: $0.key, value: $0.value) }
             return row
         }
@@ -79,9 +77,7 @@ extension Response.Member {
         )
         instanceId = member.metadata.instanceID?.text
         userEndpoint = streams.host.map {
-            var endpoint = Response.Endpoint()
-            (endpoint.host, endpoint.port) = ($0, streams.port)
-            return endpoint
+            Response.Endpoint(host: $0, port: streams.port)
         }
         clientTags = streams.tags.sorted(by: <).map { .init(key: $0.key, value: $0.value) }
         (assignment, targetAssignment) = (
@@ -94,19 +90,10 @@ extension Response.Member {
 extension Response.Assignment {
     fileprivate init(assigned: PartitionSet, topology: StreamsTopology) {
         func describe(_ subtopology: StreamsTopology.Subtopology, partitions: [Int32]) -> Response.TaskIds {
-            var row = Response.TaskIds()
-            (row.subtopologyId, row.partitions) = (subtopology.subtopologyId, partitions)
-            return row
+            Response.TaskIds(subtopologyId: subtopology.subtopologyId, partitions: partitions)
         }
         self.init()
         activeTasks = topology.tasks(in: assigned, areStandby: false).map(describe)
         standbyTasks = topology.tasks(in: assigned, areStandby: true).map(describe)
-    }
-}
-
-extension Response.KeyValue {
-    fileprivate init(key: String, value: String) {
-        self.init()
-        (self.key, self.value) = (key, value)
     }
 }

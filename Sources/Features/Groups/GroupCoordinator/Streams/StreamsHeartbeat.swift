@@ -141,9 +141,7 @@ extension StreamsHeartbeatReply {
         response.status = [group.assignment.isTargetStale ? delay : nil, configured?.status, shutdown].compactMap(
             \.self
         ).map {
-            var row = StreamsGroupHeartbeatResponse.Status()
-            (row.statusCode, row.statusDetail) = ($0.code.rawValue, $0.detail)
-            return row
+            StreamsGroupHeartbeatResponse.Status(statusCode: $0.code.rawValue, statusDetail: $0.detail)
         }
     }
 }
@@ -152,9 +150,7 @@ extension StreamsGroupHeartbeatResponse {
     fileprivate mutating func assign(_ assigned: PartitionSet, topology: StreamsTopology) {
         func rows(areStandby: Bool) -> [TaskIds] {
             topology.tasks(in: assigned, areStandby: areStandby).map {
-                var row = TaskIds()
-                (row.subtopologyId, row.partitions) = ($0.subtopology.subtopologyId, $0.partitions)
-                return row
+                TaskIds(subtopologyId: $0.subtopology.subtopologyId, partitions: $0.partitions)
             }
         }
         (activeTasks, standbyTasks, warmupTasks) = (rows(areStandby: false), rows(areStandby: true), [])

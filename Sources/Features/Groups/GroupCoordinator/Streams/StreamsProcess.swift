@@ -17,12 +17,9 @@ extension StreamsProcess {
     }
 
     var value: ConsumerGroupMemberMetadataValue.StreamsMetadata {
-        var value = ConsumerGroupMemberMetadataValue.StreamsMetadata()
-        (value.processId, value.host, value.port) = (id, host, port)
+        var value = ConsumerGroupMemberMetadataValue.StreamsMetadata(processId: id, host: host, port: port)
         value.clientTags = tags.sorted(by: <).map {
-            var tag = ConsumerGroupMemberMetadataValue.ClientTag()
-            (tag.key, tag.value) = ($0.key, $0.value)
-            return tag
+            ConsumerGroupMemberMetadataValue.ClientTag(key: $0.key, value: $0.value)
         }
         return value
     }

@@ -88,8 +88,7 @@ enum OffsetFetchHandler {
         return topics.removeRefused { topic in
             let isUnknown = usesIDs && topic.name.isEmpty
             guard isUnknown || !context.may(.describe, on: .topic(topic.name)) else { return nil }
-            var row = OffsetFetchResponse.OffsetFetchResponseTopics()
-            (row.name, row.topicId) = (topic.name, topic.topicId)
+            var row = OffsetFetchResponse.OffsetFetchResponseTopics(name: topic.name, topicId: topic.topicId)
             row.partitions = topic.partitionIndexes.map {
                 .init($0, isUnknown ? .unknownTopicId : .topicAuthorizationFailed)
             }

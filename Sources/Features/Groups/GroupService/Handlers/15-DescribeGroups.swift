@@ -72,15 +72,11 @@ extension DescribeGroupsResponse.DescribedGroup {
         }
         awaitedUntil = explanation.awaitedUntil ?? -1
         awaited = explanation.awaited.map { awaited in
-            var row = DescribeGroupsResponse.AwaitedMember()
-            (row.memberId, row.instanceId) = (awaited.member.id.text, awaited.member.instanceID?.text)
-            (row.clientId, row.clientHost) = (awaited.member.clientID.text, awaited.member.host)
-            row.task = awaited.task
-            row.since = awaited.since ?? -1
-            row.deadline = awaited.deadline ?? -1
-            row.lastHeard = awaited.lastHeard ?? -1
-            row.sessionEnd = awaited.sessionEnd ?? -1
-            return row
+            DescribeGroupsResponse.AwaitedMember(
+                memberId: awaited.member.id.text, instanceId: awaited.member.instanceID?.text,
+                clientId: awaited.member.clientID.text, clientHost: awaited.member.host, task: awaited.task,
+                since: awaited.since ?? -1, deadline: awaited.deadline ?? -1, lastHeard: awaited.lastHeard ?? -1,
+                sessionEnd: awaited.sessionEnd ?? -1)
         }
     }
 }

@@ -113,9 +113,8 @@ extension MirroredTopicStatus {
         guard partitions.indices.contains(Int(index)), case let partition = partitions[Int(index)],
             [.copying, .waiting].contains(partition.mirroringState), offset == 0 || partition.committedOffset > 0
         else { return nil }
-        var row = ManageMirrorsRequest.SourceOffset()
-        (row.group, row.topic, row.partition) = (group, name, index)
-        (row.offset, row.metadata) = (min(offset, partition.committedOffset), metadata)
-        return row
+        return ManageMirrorsRequest.SourceOffset(
+            group: group, topic: name, partition: index, offset: min(offset, partition.committedOffset),
+            metadata: metadata)
     }
 }

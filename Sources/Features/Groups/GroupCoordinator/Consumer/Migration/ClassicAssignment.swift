@@ -43,9 +43,7 @@ enum ClassicAssignment {
         var assignment = ConsumerProtocolAssignment()
         assignment.assignedPartitions = partitions.ordered.compactMap { id, partitions in
             topics[id].map { topic in
-                var row = ConsumerProtocolAssignment.TopicPartition()
-                (row.topic, row.partitions) = (topic.name, partitions)
-                return row
+                ConsumerProtocolAssignment.TopicPartition(topic: topic.name, partitions: partitions)
             }
         }
         let read: Int16? = subscription.withUnsafeBytes { bytes in
