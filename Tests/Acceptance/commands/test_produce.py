@@ -7,6 +7,8 @@ import pytest
 
 from testkit.cli import martlet
 from testkit.paths import BINARY
+from testkit.queues import metrics
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
@@ -37,6 +39,14 @@ def wait_for(broker, topic, lines):
     """Follows the topic until it has these lines."""
     done = martlet("consume", topic, "--from", "beginning", "--count", str(len(lines)), broker=broker)
     assert done.stdout.splitlines() == lines
+
+
+def wait_for_first_response(broker):
+    """Waits until the broker has sent a successful response to a Produce. A reader may get the records before that."""
+    success = 'kafka_network_requestmetrics_errors_total{request="Produce",error="NONE"}'
+    wait_until(lambda: success in metrics(broker), what="the response to a Produce")
+    # A shard counts a response in the tick at whose end it sends it. Each shard reports again only in a later tick.
+    metrics(broker)
 
 
 @pytest.mark.parametrize(
@@ -104,12 +114,11 @@ def test_a_broker_that_does_not_come_back_leaves_lines_in_doubt(make_broker):
 
 
 def test_lines_without_a_response_may_be_written(make_broker):
-    broker = make_broker(settings={"martlet.shards": 1}).start()
+    broker = make_broker(settings={"martlet.http.listeners": "127.0.0.1:0"}).start()
     with start(broker, "frozen", "--delivery-timeout", "3") as command:
         feed(command, ["1"])
         wait_for(broker, "frozen", ["1"])
-        # As in the previous test, only a later request to the only shard shows that the first line has its response.
-        assert consumed(broker, "frozen") == ["1"]
+        wait_for_first_response(broker)
         broker.suspend()
         feed(command, ["2"])
         try:
