@@ -72,6 +72,14 @@ struct BannedWordTests {
         }
     }
 
+    @Test func oneStatementSetsOneVariable() {
+        for file in Repository.sources where !file.isGenerated {
+            for line in file.tupleAssignments {
+                Issue.record("\(file):\(line) a tuple is assigned only for a swap or from a function's result")
+            }
+        }
+    }
+
     @Test func nothingIsForced() {
         for file in Repository.swiftFiles {
             for line in file.forcedTries { Issue.record("\(file):\(line) try!") }

@@ -159,3 +159,48 @@ extension SwiftFile {
         return nil
     }
 }
+
+// MARK: - Tuples
+
+extension SwiftFile {
+    /// The lines on which one statement sets several variables from a list of values, and does not just swap them.
+    var tupleAssignments: [Int] {
+        tokens.indices.compactMap { start in
+            guard tokens[start].text == "(", !tokens[start].isAttached, !isTypeOfOneName(at: start),
+                let targets = tuple(at: start)
+            else { return nil }
+            let following = tokens[targets.end...].prefix(2).map(\.text)
+            guard following.first == "=" else { return nil }
+            let valuesStart = targets.end + (following.last == "try" ? 2 : 1)
+            guard let values = tuple(at: valuesStart) else { return nil }
+            let isSwap = targets.elements.sorted() == values.elements.sorted()
+            return isSwap ? nil : tokens[start].line
+        }
+    }
+
+    /// Whether the token follows `name:` in a declaration.
+    private func isTypeOfOneName(at index: Int) -> Bool {
+        guard index >= 2, tokens[index - 1].text == ":", tokens[index - 2].text != ")" else { return false }
+        let firstWord = tokens[..<index].last(where: \.startsLine)?.text
+        return firstWord != "case" && firstWord != "default"
+    }
+
+    /// The elements in the parentheses that open at `start`, and the index after them; nil unless there are several.
+    private func tuple(at start: Int) -> (elements: [String], end: Int)? {
+        guard start < tokens.count, tokens[start].text == "(" else { return nil }
+        var elements = [""]
+        var depth = 0
+        for index in (start + 1)..<tokens.count {
+            let text = tokens[index].text
+            if ["(", "[", "{"].contains(text) { depth += 1 }
+            if [")", "]", "}"].contains(text) { depth -= 1 }
+            if depth < 0 { return elements.count > 1 ? (elements, index + 1) : nil }
+            if depth == 0, text == "," {
+                elements.append("")
+            } else {
+                elements[elements.count - 1] += text
+            }
+        }
+        return nil
+    }
+}

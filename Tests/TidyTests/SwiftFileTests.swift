@@ -16,6 +16,21 @@ struct SwiftFileTests {
         #expect(!file.comments.contains("no comment"))
     }
 
+    @Test(arguments: [
+        "(a, b) = (1, 2)", "let (a, b) = try (f(), g())", "if c { (a.x, b[0]) = (\n1, f(2, 3)\n) }",
+        "case .one: (a, b) = (b, 2)", "var (a, b): (Int, Int) = (1, 2)",
+    ])
+    func tupleAssignmentsAreFound(text: String) {
+        #expect(SwiftFile(path: "Sources/A/B.swift", text: text).tupleAssignments == [1])
+    }
+
+    @Test(arguments: [
+        "(a, b) = (b, a)", "let (a, b) = try f(1, 2)", "var pair: (Int, Int) = (1, 2)", "(a, b) == (1, 2)",
+    ])
+    func otherTuplesAreAllowed(text: String) {
+        #expect(SwiftFile(path: "Sources/A/B.swift", text: text).tupleAssignments.isEmpty)
+    }
+
     @Test func importsOfEveryForm() {
         let file = SwiftFile(
             path: "Sources/A/B.swift",
