@@ -19,7 +19,8 @@ package final class ControlThread {
     /// nil for a broker that is alone.
     private var cluster: ClusterMember?
     /// Moves the metadata to etcd, and back.
-    private var (migrationToEtcd, migrationFromEtcd): (MigrationToEtcd?, MigrationFromEtcd?)
+    private var migrationToEtcd: MigrationToEtcd?
+    private var migrationFromEtcd: MigrationFromEtcd?
     private var contacts: [ShardContacts] = []
     private var isolation: IsolationWatch?
     private let publisher = MetadataPublisher()
@@ -35,17 +36,19 @@ package final class ControlThread {
     ) {
         MetadataOpening.run(context, on: loop) { opened in
             switch opened {
-            case .success(let metadata): ControlThread(loop, context, metadata).bootstrap(completion)
+            case .success(let metadata):
+                ControlThread(loop: loop, context: context, metadata: metadata).bootstrap(completion)
             case .failure(let error): completion(.failure(error))
             }
         }
     }
 
-    private init(_ loop: EventLoop, _ context: BrokerContext, _ metadata: MetadataOpening.Opened) {
+    private init(loop: EventLoop, context: BrokerContext, metadata: MetadataOpening.Opened) {
         self.loop = loop
         self.context = context
         proposals = metadata.proposals
-        let controllerEvents = ControllerEventManager(context, proposals, publisher, loop: loop)
+        let controllerEvents = ControllerEventManager(
+            context: context, proposals: proposals, publisher: publisher, loop: loop)
         self.controllerEvents = controllerEvents
         home = metadata.home
         metrics = MetricsGatherer(loop: loop, context: context)
@@ -58,7 +61,9 @@ package final class ControlThread {
 
     @discardableResult
     private func makeMember(_ store: ClusterStore, kept: KeptReplicas) -> ClusterMember {
-        let member = ClusterMember(context, loop, store, controllerEvents, kept: kept) { [unowned self] brokers in
+        let member = ClusterMember(
+            context: context, loop: loop, store: store, controllerEvents: controllerEvents, kept: kept
+        ) { [unowned self] brokers in
             for shard in contacts { shard.doubt(brokers) }
         }
         store.copies.onWritten = { [unowned self] image in
@@ -71,12 +76,16 @@ package final class ControlThread {
     }
 
     private func prepareMigrationToEtcd(from journal: EmbeddedLog) {
-        migrationToEtcd = MigrationToEtcd(context, loop, home, journal, proposals.follower) { [unowned self] in join($0)
+        migrationToEtcd = MigrationToEtcd(
+            context: context, loop: loop, home: home, journal: journal, follower: proposals.follower
+        ) { [unowned self] in join($0)
         }
     }
 
     private func prepareMigrationFromEtcd(from store: ClusterStore) {
-        migrationFromEtcd = MigrationFromEtcd(context, loop, home, store, proposals) { [unowned self] journal in
+        migrationFromEtcd = MigrationFromEtcd(
+            context: context, loop: loop, home: home, store: store, proposals: proposals
+        ) { [unowned self] journal in
             cluster?.dissolve()
             cluster = nil
             migrationFromEtcd = nil
@@ -126,17 +135,17 @@ package final class ControlThread {
         }
     }
 
-    private func move(to store: String?, isTrial: Bool, _ reply: @escaping @Sendable (ControllerError?) -> Void) {
+    private func move(to store: String?, isDryRun: Bool, _ reply: @escaping @Sendable (ControllerError?) -> Void) {
         // Where the metadata is now says nothing about where it will be.
         if (store == nil ? migrationToEtcd?.isUnderWay : migrationFromEtcd?.isUnderWay) == true {
             return reply(
                 ControllerError(.invalidRequest, "the metadata is moving the other way: try again when that has ended"))
         }
         if let store {
-            if let migrationToEtcd { return migrationToEtcd.begin(store, isTrial: isTrial, reply: reply) }
+            if let migrationToEtcd { return migrationToEtcd.begin(store, isDryRun: isDryRun, reply: reply) }
             reply(ControllerError(.invalidRequest, "this broker is a member of a cluster already"))
         } else {
-            if let migrationFromEtcd { return migrationFromEtcd.begin(isTrial: isTrial, reply: reply) }
+            if let migrationFromEtcd { return migrationFromEtcd.begin(isDryRun: isDryRun, reply: reply) }
             reply(nil)
         }
     }
@@ -163,9 +172,9 @@ package final class ControlThread {
         case .changeInSyncReplicas(let changes, let reply): controllerEvents.changeInSyncReplicas(changes, reply)
         case .leaveInSyncReplicas(let partitions): controllerEvents.leaveInSyncReplicas(partitions)
         case .producerIDs(let reply): controllerEvents.allocateProducerIDs(reply)
-        case .move(let store, let isTrial, let reply): move(to: store, isTrial: isTrial, reply)
-        case .recover(let isTrial, let reply):
-            if let cluster { return cluster.recover(isTrial: isTrial, reply: reply) }
+        case .move(let store, let isDryRun, let reply): move(to: store, isDryRun: isDryRun, reply)
+        case .recover(let isDryRun, let reply):
+            if let cluster { return cluster.recover(isDryRun: isDryRun, reply: reply) }
             reply(
                 ControllerError(.invalidRequest, "there is nothing to recover: this broker is alone, and uses no etcd"))
         case .applied(let update): publisher.applied(update)

@@ -34,13 +34,13 @@ final class MailboxQueue<Message: Sendable>: Sendable {
 
     @inlinable
     func post(_ message: Message) -> Bool {
-        let place = state.withLock { (state) -> Int in
+        let queuedCount = state.withLock { (state) -> Int in
             guard state.isOpen, state.messages.count < capacity else { return 0 }
             state.messages.append(message)
             return state.messages.count
         }
-        if place == 1 { wake() }
-        return place > 0
+        if queuedCount == 1 { wake() }
+        return queuedCount > 0
     }
 
     /// Wakes the event loop to check for messages.
@@ -116,7 +116,8 @@ extension EventLoop {
 
     @inlinable
     func attach<Message: Sendable>(_ queue: MailboxQueue<Message>, _ receive: @escaping (Message) -> Void) {
-        var (batch, next): ([Message], Int) = ([], 0)
+        var batch: [Message] = []
+        var next = 0
         /// Returns false if messages of the batch are left for the next tick.
         func deliver() -> Bool {
             let start = batch.count - next > 1 ? MonotonicTime.current() : now

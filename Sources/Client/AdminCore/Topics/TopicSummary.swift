@@ -61,7 +61,8 @@ extension TopicSummary {
         (partitionCount, replicationFactor) = (Int(topic.partitionCount), Int(topic.replicationFactor))
         (underReplicated, offline) = (Int(topic.underReplicated), Int(topic.offline))
         let isComplete = rows.sum(\.leaderCount) == topic.partitionCount
-        (size, records) = isComplete ? (rows.sum(\.leaderBytes), rows.sum(\.leaderRecords)) : (nil, nil)
+        size = isComplete ? rows.sum(\.leaderBytes) : nil
+        records = isComplete ? rows.sum(\.leaderRecords) : nil
         rates = rows.map(\.rates).sum
         restorePointAgeMs = rows.map(\.restorePointAgeMs).filter { $0 >= 0 }.min()
         let extents = rows.flatMap { $0.partitions }.map { row in
@@ -74,8 +75,8 @@ extension TopicSummary {
     }
 
     fileprivate init(
-        _ topic: ClusterMetadata.Topic, _ bounds: [TopicPartition: Range<Int64>],
-        _ sizes: [Int32: [TopicPartition: Int64]]
+        topic: ClusterMetadata.Topic, bounds: [TopicPartition: Range<Int64>],
+        sizes: [Int32: [TopicPartition: Int64]]
     ) {
         (name, id, isInternal, partitionCount) = (topic.name, topic.id, topic.isInternal, topic.partitions.count)
         replicationFactor = topic.partitions.map(\.replicas.count).min() ?? 0
@@ -100,8 +101,7 @@ extension TopicAdmin {
         _ names: [String]? = nil, withPartitions: Bool = false,
         completion: @escaping AdminCompletion<PartialList<TopicSummary>>
     ) {
-        var request = DescribeUsageRequest()
-        (request.topics, request.includePartitions) = (names, withPartitions)
+        let request = DescribeUsageRequest(topics: names, includePartitions: withPartitions)
         client.describeUsage(request) { result in
             guard case .failure(let error) = result, error.code == .unsupportedVersion else {
                 return completion(
@@ -117,7 +117,9 @@ extension TopicAdmin {
         client.bounds(of: cluster.allPartitions.filter { cluster.leader(of: $0) != nil }) { result in
             client.admin.cluster.replicaSizes(of: cluster.brokers.keys.sorted()[...]) { sizes in
                 let bounds = PartialList([result])
-                let topics = cluster.topics.values.map { TopicSummary($0, bounds.items.first ?? [:], sizes) }
+                let topics = cluster.topics.values.map {
+                    TopicSummary(topic: $0, bounds: bounds.items.first ?? [:], sizes: sizes)
+                }
                 completion(.success(PartialList(items: topics.sorted { $0.name < $1.name }, problems: bounds.problems)))
             }
         }

@@ -10,7 +10,7 @@ final class ShareSession {
 
     private let node: Int32
     private var backoff: Backoff
-    private var (number, epoch) = (0, Int32(0))
+    private var (number, epoch) = (0, ShareSessionEpoch.initial)
     private var partitions: Set<TopicIDPartition> = []
     private var held: [TopicIDPartition: Set<Int64>] = [:]
     private var (unsent, sent) = (Acknowledgements(), Acknowledgements())
@@ -52,9 +52,13 @@ final class ShareSession {
 
     func step(fetching wanted: Set<TopicIDPartition>, _ consumer: ShareConsumer) {
         guard !isBusy else { return }
-        if epoch == 0, let closed = onClose.take() { return closed() }
+        if epoch == ShareSessionEpoch.initial, let closed = onClose.take() { return closed() }
         guard onClose != nil || !wanted.isEmpty || !unsent.isEmpty else { return }
-        (isBusy, sent, waiters) = (true, exchange(&unsent, with: Acknowledgements()), ([], waiters.unsent))
+        isBusy = true
+        sent = unsent
+        unsent = Acknowledgements()
+        waiters.sent = waiters.unsent
+        waiters.unsent = []
         // The response to a fetch may wait for records.
         if wanted.isEmpty || sent.hasRenewal || sent.hasOwnFields || !waiters.sent.isEmpty {
             acknowledge(consumer)
@@ -66,11 +70,11 @@ final class ShareSession {
     private func acknowledge(_ consumer: ShareConsumer) {
         var request = ShareAcknowledgeRequest(group: consumer.member.group, member: consumer.member.id, sent)
         let isLast = onClose != nil && !sent.hasRenewal
-        request.shareSessionEpoch = isLast ? -1 : epoch
+        request.shareSessionEpoch = isLast ? ShareSessionEpoch.final : epoch
         consumer.client.attempt(
             request, to: .node(node), timeout: consumer.client.configuration.requestTimeout, purpose: .fetch
         ) { [weak consumer, self] result in
-            guard let consumer, let response = check(result, \.errorCode, consumer) else { return }
+            guard let consumer, let response = check(result, code: \.errorCode, consumer: consumer) else { return }
             settle(response.errors, consumer)
             if isLast { restart() }
             finish(pauses: false, consumer)
@@ -89,12 +93,12 @@ final class ShareSession {
         let timeout = consumer.client.configuration.requestTimeout + .milliseconds(Int64(Self.fetchWaitMs))
         consumer.client.attempt(request, to: .node(node), timeout: timeout, purpose: .fetch) {
             [weak consumer, self] result in
-            guard let consumer, let response = check(result, \.errorCode, consumer) else { return }
+            guard let consumer, let response = check(result, code: \.errorCode, consumer: consumer) else { return }
             let rows = response.rows
             settle(
                 Dictionary(rows.map { ($0, ($1.acknowledgeErrorCode, $1.acknowledgeErrorMessage)) }) { $1 }, consumer)
             for (key, row) in rows where !consumer.isLeaving || row.errorCode == .none {
-                deliver(row, of: key, fetchedAt, consumer)
+                deliver(row, of: key, fetchedAt, consumer: consumer)
             }
             finish(
                 pauses: rows.contains { $1.errorCode != .none } && rows.allSatisfy { $1.acquiredRecords.isEmpty },
@@ -104,7 +108,7 @@ final class ShareSession {
 
     private func deliver(
         _ row: ShareFetchResponse.PartitionData, of key: TopicIDPartition, _ fetchedAt: MonotonicTime,
-        _ consumer: ShareConsumer
+        consumer: ShareConsumer
     ) {
         guard let partition = consumer.client.partition(key), row.errorCode != .none || !row.acquiredRecords.isEmpty
         else {
@@ -134,7 +138,7 @@ final class ShareSession {
 
     /// - Returns: nil if the session has ended.
     private func check<Response>(
-        _ result: Result<Response, ClientError>, _ code: (Response) -> ErrorCode, _ consumer: ShareConsumer
+        _ result: Result<Response, ClientError>, code: (Response) -> ErrorCode, consumer: ShareConsumer
     ) -> Response? {
         let group = "share group \(consumer.member.group)"
         switch result.flatMap({
@@ -166,7 +170,7 @@ final class ShareSession {
     }
 
     private func restart() {
-        (number, epoch, partitions, held, unsent) = (number + 1, 0, [], [:], Acknowledgements())
+        (number, epoch, partitions, held, unsent) = (number + 1, ShareSessionEpoch.initial, [], [:], Acknowledgements())
         waiters = ([], waiters.sent + waiters.unsent)
     }
 

@@ -41,8 +41,8 @@ final class MigrationFromEtcd {
 
     /// - Parameter shrunk: gets the log of the broker when it is alone.
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ home: MetadataOpening.Home, _ store: ClusterStore,
-        _ proposals: ProposalQueue, shrunk: @escaping (EmbeddedLog) -> Void
+        context: BrokerContext, loop: EventLoop, home: MetadataOpening.Home, store: ClusterStore,
+        proposals: ProposalQueue, shrunk: @escaping (EmbeddedLog) -> Void
     ) {
         self.context = context
         self.loop = loop
@@ -57,14 +57,14 @@ final class MigrationFromEtcd {
     }
 
     /// - Parameter reply: gets the reason if the broker is not alone.
-    func begin(isTrial: Bool, reply: @escaping MoveReplies.Reply) {
+    func begin(isDryRun: Bool, reply: @escaping MoveReplies.Reply) {
         switch state {
         case .alone: return reply(nil)
         case .copying, .settling: return replies.add(reply)
         case .member: break
         }
         if let problem = problem(with: proposals.follower.image) { return reply(problem) }
-        if isTrial { return reply(nil) }
+        if isDryRun { return reply(nil) }
         replies.add(reply)
         state = .copying
         // This comes after all changes that were requested before.

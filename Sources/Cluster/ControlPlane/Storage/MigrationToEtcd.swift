@@ -49,8 +49,8 @@ final class MigrationToEtcd {
 
     /// - Parameter grown: gets the metadata in etcd, which `follower` follows from then on.
     init(
-        _ context: BrokerContext, _ loop: EventLoop, _ home: MetadataOpening.Home, _ journal: EmbeddedLog,
-        _ follower: MetadataFollower, grown: @escaping (ClusterStore) -> Void
+        context: BrokerContext, loop: EventLoop, home: MetadataOpening.Home, journal: EmbeddedLog,
+        follower: MetadataFollower, grown: @escaping (ClusterStore) -> Void
     ) {
         self.context = context
         self.loop = loop
@@ -64,7 +64,7 @@ final class MigrationToEtcd {
     /// - Parameters:
     ///   - store: the address of an etcd, with the name of the cluster.
     ///   - reply: gets the reason if the broker is not the first one of the cluster.
-    func begin(_ store: String, isTrial: Bool, reply: @escaping MoveReplies.Reply) {
+    func begin(_ store: String, isDryRun: Bool, reply: @escaping MoveReplies.Reply) {
         let settings: ClusterSettings
         do throws(StartupError) {
             settings = try context.clusterSettings(at: store)
@@ -80,11 +80,12 @@ final class MigrationToEtcd {
         case .preparing, .moving: return replies.add(reply)
         case .alone: break
         }
-        if !isTrial { (state, address) = (.preparing, settings.address) }
+        if !isDryRun { (state, address) = (.preparing, settings.address) }
         do {
-            try prepare(settings, store, try settings.makeClient(loop), isTrial: isTrial, reply)
+            try prepare(
+                settings: settings, store: store, etcd: try settings.makeClient(loop), isDryRun: isDryRun, reply: reply)
         } catch {
-            refuse("\(error)", isTrial: isTrial, reply)
+            refuse("\(error)", isDryRun: isDryRun, reply)
         }
     }
 
@@ -94,13 +95,14 @@ final class MigrationToEtcd {
     // MARK: Preparing
 
     private func prepare(
-        _ settings: ClusterSettings, _ store: String, _ etcd: any EtcdClient, isTrial: Bool,
-        _ reply: @escaping MoveReplies.Reply
+        settings: ClusterSettings, store: String, etcd: any EtcdClient, isDryRun: Bool,
+        reply: @escaping MoveReplies.Reply
     ) throws {
         var random = ProcessRandomNumberGenerator()
         let successor = LogSuccessor(address: store, entry: ProposalID(.random(using: &random)))
-        let arrival = MetadataUpload(context, settings, etcd, id: successor.entry, loop, home.jobs)
-        if isTrial {
+        let arrival = MetadataUpload(
+            context: context, settings: settings, etcd: etcd, id: successor.entry, loop: loop, jobs: home.jobs)
+        if isDryRun {
             return arrival.founder.check { problem in
                 reply(problem.map { ControllerError(.invalidConfig, "\($0)") })
             }
@@ -110,15 +112,15 @@ final class MigrationToEtcd {
             if let problem { return refuse("\(problem)") }
             claimDirectories { [self] error in
                 if let error { return refuse("\(error)") }
-                endJournal(successor) { [self] in move(settings, etcd, arrival) }
+                endJournal(successor) { [self] in move(settings: settings, etcd: etcd, arrival: arrival) }
             }
         }
     }
 
-    private func refuse(_ reason: String, isTrial: Bool = false, _ reply: MoveReplies.Reply? = nil) {
+    private func refuse(_ reason: String, isDryRun: Bool = false, _ reply: MoveReplies.Reply? = nil) {
         let error = ControllerError(.invalidConfig, "the broker stays alone: \(reason)")
         reply?(error)
-        if isTrial { return }
+        if isDryRun { return }
         log.warning("the metadata does not move to etcd", metadata: ["reason": "\(reason)"])
         (state, address) = (.alone, nil)
         replies.end(error)
@@ -157,12 +159,14 @@ final class MigrationToEtcd {
 
     // MARK: Moving
 
-    private func move(_ settings: ClusterSettings, _ etcd: any EtcdClient, _ arrival: MetadataUpload) {
+    private func move(settings: ClusterSettings, etcd: any EtcdClient, arrival: MetadataUpload) {
         state = .moving
         arrival.run(follower.image) { [self] result in
             switch result {
             case .success(let entry):
-                let store = ClusterStore(context, etcd, settings, follower, remembered: entry, loop, home.jobs)
+                let store = ClusterStore(
+                    context: context, etcd: etcd, settings: settings, follower: follower, remembered: entry, loop: loop,
+                    jobs: home.jobs)
                 store.metadataLog.follow(follower.receive) { [self] in arrive(store) }
             case .failure(let problem):
                 let error = ControllerError(.invalidRequest, "the metadata cannot change any more: \(problem)")

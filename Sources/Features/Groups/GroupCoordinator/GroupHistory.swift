@@ -160,8 +160,8 @@ private struct GroupEvents {
 
     mutating func note(_ refusal: Refusal) {
         var refusal = refusal
-        if let place = refusals.firstIndex(where: refusal.isLike) {
-            let earlier = refusals.remove(at: place).event
+        if let index = refusals.firstIndex(where: refusal.isLike) {
+            let earlier = refusals.remove(at: index).event
             cost -= earlier.cost
             refusal.event = refusal.event.repeated(after: earlier)
         } else if refusals.count == GroupHistories.refusalsPerGroup {
@@ -206,7 +206,7 @@ struct GroupHistories {
     mutating func note(_ event: GroupEvent, of group: Name) { change(group) { $0.note(event) } }
 
     /// Remembers that a request was refused, why and how often.
-    mutating func note(_ refusal: GroupEvent, _ error: ErrorCode, of group: Name) {
+    mutating func note(_ refusal: GroupEvent, error: ErrorCode, of group: Name) {
         change(group) { $0.note(GroupEvents.Refusal(error: error, event: refusal)) }
     }
 

@@ -15,14 +15,14 @@ struct BatchReader: ~Copyable {
     /// Bytes that were read from the file.
     var bytesRead: Int { window.bytesRead }
 
-    init(_ segment: inout Segment, _ place: LogLocation, bufferSize: Int) throws(CompactionError) {
+    init(_ segment: inout Segment, _ location: LogLocation, bufferSize: Int) throws(CompactionError) {
         let file: any File
         do {
-            file = try segment.openLog(place)
+            file = try segment.openLog(location)
         } catch .file(let error) {
             throw .file(error)
         } catch {
-            throw .file(place.unreadable)
+            throw .file(location.unreadable)
         }
         self.segment = segment.baseOffset
         endOffset = segment.nextOffset

@@ -49,7 +49,7 @@ extension Log {
         let (oldest, overflow) = now.subtractingReportingOverflow(configuration.maxCompactionLagMs)
         if overflow { return .ready(need) }
         let found = need
-        return consult { (segments, mode) throws(ReadFailure) in
+        return beginQuery { (segments, mode) throws(ReadFailure) in
             var need = found
             let first = try segments.earliestTimestamp(from: need.firstDirtyOffset, mode)
             need.isOverdue = first.map { $0 < oldest } ?? false
@@ -92,7 +92,7 @@ extension Log {
             segments: Array(cleanable), firstDirtyOffset: firstDirtyOffset,
             abortedTransactions: segments.segments.flatMap(\.abortedTransactions), lastBatches: lastBatches,
             epochStarts: Set(epochs.entries.filter { $0.epoch > 0 }.map(\.startOffset)),
-            configuration: configuration, place: place)
+            configuration: configuration, location: location)
     }
 
     /// The newest durable batch of each producer.
@@ -114,6 +114,11 @@ extension Log {
             first + replacement.replaced.count < segments.segments.count
         else { preconditionFailure("no segment goes while its log is compacted") }
         let replaced = first..<(first + replacement.replaced.count)
+        let replacedEnd = segments.segments[replaced.upperBound - 1].nextOffset
+        let firstUnreleased = syncState.writeAhead.unreleased?.lowerBound ?? .max
+        precondition(
+            replacedEnd <= firstUnreleased || PlantedBug.compactionBeforeRelease.isOn,
+            "no segment is replaced while a replay would write to it")
         if segments.segments[replaced].contains(where: { !$0.abortedTransactions.isEmpty }) {
             syncState.dirty.transactionChecksums = true
         }
@@ -146,7 +151,7 @@ extension SegmentSet {
     fileprivate mutating func earliestTimestamp(from offset: Int64, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
         var earliest: Int64?
         for index in segments.indices.dropLast() where segments[index].nextOffset > offset {
-            guard let first = try segments[index].loadFirstTimestamp(place, mode) else { continue }
+            guard let first = try segments[index].loadFirstTimestamp(location, mode) else { continue }
             let time = first > 0 ? first : segments[index].createdAt
             earliest = min(earliest ?? time, time)
         }
@@ -155,10 +160,12 @@ extension SegmentSet {
 }
 
 extension Segment {
-    fileprivate mutating func loadFirstTimestamp(_ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
+    fileprivate mutating func loadFirstTimestamp(_ location: LogLocation, _ mode: ReadMode) throws(ReadFailure)
+        -> Int64?
+    {
         if firstTimestamp == nil {
             var walker = BatchWalker(
-                try openLog(place), mode, from: 0, to: writtenSize, expectedOffset: baseOffset)
+                try openLog(location), mode, from: 0, to: writtenSize, expectedOffset: baseOffset)
             do {
                 firstTimestamp = try walker.next()?.maxTimestamp
             } catch .damaged {

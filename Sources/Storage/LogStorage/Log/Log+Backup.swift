@@ -17,7 +17,7 @@ extension Log {
     /// - Parameter maximumBytes: the most that is returned, unless the first batch alone is larger.
     public func readForBackup(_ offsets: Range<Int64>, maximumBytes: Int) -> LogQueryResult<BackupReadOutcome> {
         let end = min(offsets.upperBound, writtenOffset)
-        return consult { [epochs] (segments, mode) throws(ReadFailure) in
+        return beginQuery { [epochs] (segments, mode) throws(ReadFailure) in
             var reads: [LogRead] = []
             var offset = offsets.lowerBound
             var budget = maximumBytes
@@ -55,14 +55,14 @@ extension [LogRead] {
         var bytes = [UInt8](repeating: 0, count: map(\.count).reduce(0, +))
         var position = 0
         for read in self {
-            let place = position..<(position + read.count)
+            let positions = position..<(position + read.count)
             let result = bytes.withUnsafeMutableBytes { memory in
                 Result { () throws(FileError) in
-                    try read.segment.file.read(into: .init(rebasing: memory[place]), at: read.position)
+                    try read.segment.file.read(into: .init(rebasing: memory[positions]), at: read.position)
                 }
             }
             guard try result.get() == read.count else { return nil }
-            position = place.upperBound
+            position = positions.upperBound
         }
         return bytes
     }

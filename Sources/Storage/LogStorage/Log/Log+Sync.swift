@@ -43,13 +43,14 @@ extension Log {
                 seals.append(
                     SegmentSeal(
                         baseOffset: segment.baseOffset, size: segment.writtenSize,
-                        indexWrites: segment.indexWrites(place))
+                        indexWrites: segment.indexWrites(location))
                 )
                 hasTransactions = hasTransactions || !segment.abortedTransactions.isEmpty
             }
         }
         if includingActive, snapshots.isDue, staged.isEmpty { snapshotProducers() }
         let (newSnapshots, obsoleteSnapshots) = snapshots.beginSync(upTo: upTo) { segments.index(of: $0) != nil }
+        precondition(newSnapshots.allSatisfy { $0.offset <= upTo }, "a snapshot follows the sync of its records")
         return LogSync(
             upTo: upTo, files: files, needsVolumeSync: dirty.closedFiles, seals: seals,
             leaderEpochs: dirty.leaderEpochs && !PlantedBug.leaderEpochsNotStored.isOn ? epochs.encode() : nil,
@@ -59,7 +60,7 @@ extension Log {
             isDirectoryDirty: dirty.directory || !seals.isEmpty, snapshots: newSnapshots,
             obsoleteSnapshots: obsoleteSnapshots,
             transactionIndex: newSnapshots.isEmpty || segments.active.storedAbortedTransactions == 0
-                ? nil : place.path(segments.active.baseOffset, .transactionIndex), place: place)
+                ? nil : location.path(segments.active.baseOffset, .transactionIndex), location: location)
     }
 
     private func snapshotProducers() {

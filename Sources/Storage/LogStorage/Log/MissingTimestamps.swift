@@ -35,7 +35,7 @@ extension Log {
     public func firstOffset(notOlderThan timestamp: Int64) -> LogQueryResult<TimestampedOffset?> {
         let start = localStartOffset
         let epochs = epochs
-        return consult { (segments, mode) throws(ReadFailure) in
+        return beginQuery { (segments, mode) throws(ReadFailure) in
             let found = try segments.first(atOrAfter: timestamp, from: start, epochs, mode)
             let earlier = start..<max(found?.offset ?? .max, start)
             let offset = try segments.firstOffsetWithoutTimestamp(in: earlier, writtenSince: timestamp, mode)
@@ -52,7 +52,7 @@ extension SegmentSet {
         for index in index(containing: offsets.lowerBound)..<segments.count {
             guard segments[index].baseOffset < offsets.upperBound else { break }
             guard segments[index].lastModified >= time else { continue }
-            try segments[index].findMissingTimestamps(place, mode)
+            try segments[index].findMissingTimestamps(location, mode)
             if let first = segments[index].firstOffsetWithoutTimestamp, first < offsets.upperBound {
                 return max(first, offsets.lowerBound)
             }
@@ -67,12 +67,13 @@ extension Segment {
     }
 
     /// Reads the headers of the batches, once after each opening of the segment. No index shows a missing timestamp.
-    mutating func findMissingTimestamps(_ place: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
+    mutating func findMissingTimestamps(_ location: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
         if areMissingTimestampsKnown { return }
         if mode == .cached { throw .needsDisk }
-        try repairingAsNeeded(place, mode) { (segment) throws(ReadFailure) in
+        try repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
             var walker = BatchWalker(
-                try segment.openLog(place), mode, from: 0, to: segment.writtenSize, expectedOffset: segment.baseOffset,
+                try segment.openLog(location), mode, from: 0, to: segment.writtenSize,
+                expectedOffset: segment.baseOffset,
                 offsetLimit: segment.offsetLimit, skipping: segment.damage)
             while let header = try walker.next() {
                 if header.lacksTimestamp { return segment.trackMissingTimestamp(at: header.baseOffset) }

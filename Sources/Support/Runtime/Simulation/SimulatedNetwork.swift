@@ -198,7 +198,8 @@ final class SimulatedNetwork {
             return add(.end(end))
         }
         let accepted = End(process: listener.process, local: address, peer: local, settled: arrival)
-        (end.other, accepted.other) = (accepted, end)
+        end.other = accepted
+        accepted.other = end
         listener.waiting.append(accepted)
         arrivals.insert(listener, key: arrival)
         return add(.end(end))

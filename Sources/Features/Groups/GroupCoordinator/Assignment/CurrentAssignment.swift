@@ -14,9 +14,6 @@ struct CurrentAssignment: Sendable, Equatable {
         case unknown = 127
     }
 
-    /// The epoch of a static member that has left and is expected back.
-    static let awayEpoch: Int32 = -2
-
     var state = State.stable
     /// 0 until the member got its first assignment.
     private(set) var epoch: Int32 = 0
@@ -38,7 +35,7 @@ struct CurrentAssignment: Sendable, Equatable {
     /// The state of a static member that has left and is expected back. The member keeps its partitions.
     var away: CurrentAssignment {
         CurrentAssignment(
-            state: state, epoch: CurrentAssignment.awayEpoch, previousEpoch: previousEpoch, assigned: assigned)
+            state: state, epoch: MemberEpoch.away, previousEpoch: previousEpoch, assigned: assigned)
     }
 
     /// The first state of a new member that replaces this one.
@@ -55,7 +52,9 @@ struct CurrentAssignment: Sendable, Equatable {
     func accepts(epoch received: Int32, owned: PartitionSet?) -> Bool {
         if received == 0 || received == epoch { return true }
         guard received < epoch, received == previousEpoch, let owned else { return false }
-        return owned.allSatisfy { topic, partitions in partitions.allSatisfy { assigned.contains(topic, $0) } }
+        return owned.allSatisfy { topic, partitions in
+            partitions.allSatisfy { assigned.contains(topic: topic, partition: $0) }
+        }
     }
 
     func isReconciled(to targetEpoch: Int32) -> Bool { state == .stable && epoch == targetEpoch }
@@ -77,7 +76,7 @@ struct ReconciliationGoal {
     fileprivate func isOwned(anyOf partitions: DatedPartitions) -> Bool {
         guard let owned else { return true }
         return owned.contains { topic, indexes in
-            indexes.contains { partitions.contains(topic, $0) }
+            indexes.contains { partitions.contains(topic: topic, partition: $0) }
         }
     }
 }
@@ -108,7 +107,7 @@ extension CurrentAssignment {
         var result = kept
         var waits = false
         for (topic, partitions) in target {
-            for partition in partitions where !kept.contains(topic, partition) {
+            for partition in partitions where !kept.contains(topic: topic, partition: partition) {
                 if goal.isFree(TopicIDPartition(topicID: topic, partition: partition)) {
                     result[topic, default: [:]][partition] = goal.epoch
                 } else {

@@ -112,13 +112,13 @@ final class ClassicGroup {
     private func put(_ member: ClassicMember) -> ClassicMember? {
         let previous = members.updateValue(member, forKey: member.id)
         guard previous?.protocols != member.protocols else { return previous }
-        if let previous { count(previous.protocols, -1) }
-        count(member.protocols, 1)
+        if let previous { count(previous.protocols, change: -1) }
+        count(member.protocols, change: 1)
         return previous
     }
 
     /// Removes the counts that reach zero.
-    private func count(_ protocols: [ClassicProtocol], _ change: Int) {
+    private func count(_ protocols: [ClassicProtocol], change: Int) {
         for name in Set(protocols.lazy.map(\.name)) {
             let count = supporters[name, default: 0] + change
             supporters[name] = count == 0 ? nil : count
@@ -145,7 +145,7 @@ final class ClassicGroup {
         pendingMembers.remove(id)
         pendingSync.remove(id)
         guard let member = members.removeValue(forKey: id) else { return nil }
-        count(member.protocols, -1)
+        count(member.protocols, change: -1)
         if member.isJoining { joiningCount -= 1 }
         if let instance = member.instanceID, instances[instance] == id { instances[instance] = nil }
         if leader == id { leader = members.values.min { $0.order < $1.order }?.id }
@@ -159,7 +159,10 @@ final class ClassicGroup {
         members[new] = member
         if let instance = member.instanceID { instances[instance] = new }
         if leader == old { leader = new }
-        if pendingSync.remove(old) != nil { pendingSync.insert(new) }
+        if pendingSync.contains(old) {
+            pendingSync.remove(old)
+            pendingSync.insert(new)
+        }
     }
 
     /// The longest that a rebalance waits for its members, in milliseconds.
@@ -173,16 +176,17 @@ final class ClassicGroup {
     /// Whether a member of this generation has not sent SyncGroup yet.
     var isAwaitingSync: Bool { (state == .completing || state == .stable) && !pendingSync.isEmpty }
 
-    /// Makes sure that the leader is a member that has joined. Returns false if no member has joined.
-    func electJoinedLeader() -> Bool {
-        if let leader, members[leader]?.isJoining == true { return true }
-        guard let first = orderedMembers.first(where: \.isJoining) else { return false }
+    /// Whether the leader has joined the present rebalance.
+    var hasJoinedLeader: Bool { leader.flatMap { members[$0] }?.isJoining == true }
+
+    /// Makes sure that the leader is a member that has joined, if there is such a member.
+    func electJoinedLeader() {
+        guard !hasJoinedLeader, let first = orderedMembers.first(where: \.isJoining) else { return }
         leader = first.id
-        return true
     }
 
     /// Checks that the group has the member, and that the instance id belongs to it.
-    func check(_ member: Name, _ instance: Name?) -> ErrorCode {
+    func check(memberID member: Name, instanceID instance: Name?) -> ErrorCode {
         if let instance {
             guard let current = instances[instance] else { return .unknownMemberId }
             if current != member { return .fencedInstanceId }
@@ -193,7 +197,7 @@ final class ClassicGroup {
     func checkCommit(_ request: OffsetCommitRequest, by committer: Committer) -> ErrorCode {
         if request.generationIdOrMemberEpoch < 0, state == .empty { return .none }
         guard request.namesMember else { return .unknownMemberId }
-        let error = check(request.member, request.instance)
+        let error = check(memberID: request.member, instanceID: request.instance)
         if error != .none { return error }
         if request.generationIdOrMemberEpoch != generation { return .illegalGeneration }
         return state == .completing && !committer.isProducer ? .rebalanceInProgress : .none
@@ -202,7 +206,7 @@ final class ClassicGroup {
     // MARK: Protocols
 
     /// Whether a member with these protocols can join the group.
-    func accepts(_ type: Name, _ protocols: [ClassicProtocol]) -> Bool {
+    func accepts(protocolType type: Name, protocols: [ClassicProtocol]) -> Bool {
         if members.isEmpty { return !type.isEmpty && !protocols.isEmpty }
         guard type == protocolType else { return false }
         return protocols.contains { isKnownToAll($0.name) }
@@ -214,8 +218,8 @@ final class ClassicGroup {
         var votes: [(name: Name, count: Int)] = []
         for member in orderedMembers {
             guard let choice = member.protocols.first(where: { isKnownToAll($0.name) }) else { continue }
-            if let place = votes.firstIndex(where: { $0.name == choice.name }) {
-                votes[place].count += 1
+            if let index = votes.firstIndex(where: { $0.name == choice.name }) {
+                votes[index].count += 1
             } else {
                 votes.append((choice.name, 1))
             }

@@ -12,9 +12,11 @@ extension ConsumerGroupHeartbeatRequest: ModernHeartbeat {
         metadata.assignor = serverAssignor.map { Name($0) } ?? metadata.assignor
     }
 
-    func reply(_ outcome: HeartbeatOutcome, _ store: GroupStore) -> Response {
+    func reply(_ outcome: HeartbeatOutcome, store: GroupStore) -> Response {
         var response = Response()
-        (response.memberId, response.memberEpoch, response.heartbeatIntervalMs) = outcome.fields
+        response.memberId = outcome.memberID
+        response.memberEpoch = outcome.epoch
+        response.heartbeatIntervalMs = outcome.intervalMs
         if let assigned = outcome.assigned, outcome.isNewAssignment || isFull {
             response.assignment = assigned.heartbeatAssignment
         }
@@ -23,26 +25,29 @@ extension ConsumerGroupHeartbeatRequest: ModernHeartbeat {
 
     static func reply(refusing refusal: MemberRefusal) -> Response {
         var response = Response()
-        (response.errorCode, response.errorMessage) = refusal.fields
+        response.errorCode = refusal.code
+        response.errorMessage = refusal.errorMessage
         return response
     }
 
-    func check(_ version: Int16, _ rules: GroupRules) throws(MemberRefusal) {
+    func check(version: Int16, rules: GroupRules) throws(MemberRefusal) {
         // In version 0 a member that joins has no id yet: the broker makes one.
-        if version >= 1 || memberEpoch > 0 || memberEpoch == -1 { try checkText(memberId, "MemberId") }
-        try checkText(groupId, "GroupId")
-        try checkText(instanceId, "InstanceId")
-        try checkText(rackId, "RackId")
+        if version >= 1 || memberEpoch > 0 || memberEpoch == MemberEpoch.leave {
+            try checkText(memberId, field: "MemberId")
+        }
+        try checkText(groupId, field: "GroupId")
+        try checkText(instanceId, field: "InstanceId")
+        try checkText(rackId, field: "RackId")
         switch memberEpoch {
-        case 0: try checkJoin()
-        case CurrentAssignment.awayEpoch where instanceId == nil: throw invalid("InstanceId can't be null.")
-        case ..<CurrentAssignment.awayEpoch: throw invalid("MemberEpoch is invalid.")
+        case MemberEpoch.join: try checkJoin()
+        case MemberEpoch.away where instanceId == nil: throw invalid("InstanceId can't be null.")
+        case ..<MemberEpoch.away: throw invalid("MemberEpoch is invalid.")
         default: break
         }
         if let serverAssignor, !rules.assignors.contains(Name(serverAssignor)) {
             throw MemberRefusal(
-                .unsupportedAssignor,
-                "ServerAssignor \(serverAssignor) is not supported. Supported assignors: "
+                code: .unsupportedAssignor,
+                message: "ServerAssignor \(serverAssignor) is not supported. Supported assignors: "
                     + "\(rules.assignors.map(\.text).joined(separator: ", ")).")
         }
     }
@@ -66,9 +71,7 @@ extension PartitionSet {
     fileprivate var heartbeatAssignment: ConsumerGroupHeartbeatResponse.Assignment {
         var assignment = ConsumerGroupHeartbeatResponse.Assignment()
         assignment.topicPartitions = ordered.map { topic, partitions in
-            var row = ConsumerGroupHeartbeatResponse.TopicPartitions()
-            (row.topicId, row.partitions) = (topic, partitions)
-            return row
+            ConsumerGroupHeartbeatResponse.TopicPartitions(topicId: topic, partitions: partitions)
         }
         return assignment
     }

@@ -46,7 +46,7 @@ struct ModernMember: Sendable, Equatable {
 
 extension ModernMember.Metadata {
     /// Applies a heartbeat. Fields that the request leaves out stay as they are.
-    mutating func update(_ request: some ModernHeartbeat, _ client: GroupClient) {
+    mutating func update(_ request: some ModernHeartbeat, client: GroupClient) {
         instanceID = request.instance ?? instanceID
         rackID = request.rackId.map { Name($0) } ?? rackID
         clientID = Name(client.clientID)
@@ -58,7 +58,7 @@ extension ModernMember.Metadata {
     }
 
     /// Applies the JoinGroup request of a member that uses the classic protocol.
-    mutating func update(_ request: JoinGroupRequest, _ subscription: ClassicSubscription, _ client: GroupClient) {
+    mutating func update(_ request: JoinGroupRequest, subscription: ClassicSubscription, client: GroupClient) {
         instanceID = request.instance ?? instanceID
         rackID = subscription.rackID.map { Name($0) } ?? rackID
         clientID = Name(client.clientID)
@@ -107,9 +107,7 @@ extension ModernMember.Metadata {
             var stored = ConsumerGroupMemberMetadataValue.ClassicMemberMetadata()
             stored.sessionTimeoutMs = classic.sessionTimeout
             stored.supportedProtocols = classic.protocols.map { offered in
-                var row = ConsumerGroupMemberMetadataValue.ClassicProtocol()
-                (row.name, row.metadata) = (offered.name.text, offered.metadata)
-                return row
+                ConsumerGroupMemberMetadataValue.ClassicProtocol(name: offered.name.text, metadata: offered.metadata)
             }
             return stored
         }
@@ -143,8 +141,8 @@ extension CurrentAssignment {
         var result: DatedPartitions = [:]
         for row in rows where !row.partitions.isEmpty {
             let epochs = row.assignmentEpochs ?? []
-            for (place, partition) in row.partitions.enumerated() {
-                result[row.topicId, default: [:]][partition] = place < epochs.count ? epochs[place] : epoch
+            for (index, partition) in row.partitions.enumerated() {
+                result[row.topicId, default: [:]][partition] = index < epochs.count ? epochs[index] : epoch
             }
         }
         return result
@@ -168,9 +166,7 @@ extension PartitionSet {
     var targetValue: ConsumerGroupTargetAssignmentMemberValue {
         var value = ConsumerGroupTargetAssignmentMemberValue()
         value.topicPartitions = ordered.map { topic, partitions in
-            var row = ConsumerGroupTargetAssignmentMemberValue.TopicPartition()
-            (row.topicId, row.partitions) = (topic, partitions)
-            return row
+            ConsumerGroupTargetAssignmentMemberValue.TopicPartition(topicId: topic, partitions: partitions)
         }
         return value
     }

@@ -7,7 +7,7 @@ extension GroupAdministration {
     /// Handles ShareGroupDescribe.
     func describeShare(_ name: Name) -> ShareGroupDescribeResponse.DescribedGroup {
         guard let group = store.modernIfAny(name), group.kind == .share else {
-            return .init(name.text, store.absence(of: name, as: .share))
+            return .init(group: name.text, refusal: store.absence(of: name, as: .share))
         }
         var row = ShareGroupDescribeResponse.DescribedGroup()
         (row.groupId, row.groupState, row.assignorName) = (name.text, group.stateName, ShareAssignor.name.text)
@@ -17,25 +17,21 @@ extension GroupAdministration {
     }
 
     private func describe(_ member: ModernMember) -> ShareGroupDescribeResponse.Member {
-        var row = ShareGroupDescribeResponse.Member()
-        (row.memberId, row.memberEpoch, row.rackId) = (
-            member.id.text, member.current.epoch, member.metadata.rackID?.text
-        )
-        (row.clientId, row.clientHost) = (member.metadata.clientID.text, member.metadata.host)
-        row.subscribedTopicNames = member.metadata.topics.sorted().map(\.text)
+        var row = ShareGroupDescribeResponse.Member(
+            memberId: member.id.text, rackId: member.metadata.rackID?.text, memberEpoch: member.current.epoch,
+            clientId: member.metadata.clientID.text, clientHost: member.metadata.host,
+            subscribedTopicNames: member.metadata.topics.sorted().map(\.text))
         row.assignment.topicPartitions = member.current.assigned.withoutEpochs.ordered.compactMap { id, partitions in
             guard let topic = store.image.topics[id] else { return nil }
-            var row = ShareGroupDescribeResponse.TopicPartitions()
-            (row.topicId, row.topicName, row.partitions) = (id, topic.name, partitions)
-            return row
+            return ShareGroupDescribeResponse.TopicPartitions(
+                topicId: id, topicName: topic.name, partitions: partitions)
         }
         return row
     }
 }
 
 extension ShareGroupDescribeResponse.DescribedGroup {
-    init(_ group: String, _ refusal: MemberRefusal) {
-        self.init()
-        (groupId, (errorCode, errorMessage)) = (group, refusal.fields)
+    init(group: String, refusal: MemberRefusal) {
+        self.init(errorCode: refusal.code, errorMessage: refusal.errorMessage, groupId: group)
     }
 }

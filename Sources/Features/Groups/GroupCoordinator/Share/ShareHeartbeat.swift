@@ -10,14 +10,14 @@ extension ShareGroupHeartbeatRequest: ModernHeartbeat {
     var instanceId: String? { nil }
     var rebalanceTimeoutMs: Int32 { -1 }
 
-    func check(_ version: Int16, _ rules: GroupRules) throws(MemberRefusal) {
+    func check(version: Int16, rules: GroupRules) throws(MemberRefusal) {
         guard (1...Self.longestMemberID).contains(memberId.utf8.count) else { throw invalid("") }
-        try checkText(groupId, "GroupId")
-        try checkText(rackId, "RackId")
-        if memberEpoch == 0, subscribedTopicNames?.isEmpty != false {
+        try checkText(groupId, field: "GroupId")
+        try checkText(rackId, field: "RackId")
+        if isJoining, subscribedTopicNames?.isEmpty != false {
             throw invalid("SubscribedTopicNames must be set in first request.")
         }
-        if memberEpoch < -1 { throw invalid("MemberEpoch is invalid.") }
+        if memberEpoch < MemberEpoch.leave { throw invalid("MemberEpoch is invalid.") }
     }
 
     /// A member owns records, and no partition. So nobody waits until it has given one up.
@@ -25,24 +25,25 @@ extension ShareGroupHeartbeatRequest: ModernHeartbeat {
 
     func update(_ metadata: inout ModernMember.Metadata) {}
 
-    func reply(_ outcome: HeartbeatOutcome, _ store: GroupStore) -> Response {
+    func reply(_ outcome: HeartbeatOutcome, store: GroupStore) -> Response {
         var response = Response()
-        (response.memberId, response.memberEpoch, response.heartbeatIntervalMs) = outcome.fields
+        response.memberId = outcome.memberID
+        response.memberEpoch = outcome.epoch
+        response.heartbeatIntervalMs = outcome.intervalMs
         guard let assigned = outcome.assigned, outcome.isNewAssignment || subscribedTopicNames != nil else {
             return response
         }
         response.assignment = Response.Assignment()
         response.assignment?.topicPartitions = assigned.ordered.map {
-            var row = Response.TopicPartitions()
-            (row.topicId, row.partitions) = $0
-            return row
+            Response.TopicPartitions(topicId: $0, partitions: $1)
         }
         return response
     }
 
     static func reply(refusing refusal: MemberRefusal) -> Response {
         var response = Response()
-        (response.errorCode, response.errorMessage) = refusal.fields
+        response.errorCode = refusal.code
+        response.errorMessage = refusal.errorMessage
         return response
     }
 }

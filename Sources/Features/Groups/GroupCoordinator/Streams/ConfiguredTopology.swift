@@ -34,7 +34,7 @@ struct ConfiguredTopology {
     /// The internal topics that have to be created.
     private(set) var missing: [CreateTopicsRequest.CreatableTopic] = []
 
-    init(_ topology: StreamsTopology, _ topics: TopicsImage) {
+    init(topology: StreamsTopology, topics: TopicsImage) {
         self.topology = topology
         do throws(StreamsStatus) {
             try countSources(topics)
@@ -65,7 +65,8 @@ struct ConfiguredTopology {
 
     /// A repartition topic without a count of its own gets the largest one of the inputs that feed it. nil if one gets none.
     static func repartitionCounts(_ topology: StreamsTopology, source: (String) -> Int32?) -> [String: Int32]? {
-        var (counts, readers): ([String: Int32], [String: [Int]]) = ([:], [:])
+        var counts: [String: Int32] = [:]
+        var readers: [String: [Int]] = [:]
         var seeds: [(count: Int32, subtopology: Int)] = []
         for (index, subtopology) in topology.subtopologies.enumerated() {
             for topic in subtopology.repartitionSourceTopics {
@@ -80,7 +81,8 @@ struct ConfiguredTopology {
         for seed in seeds.sorted(by: >) {
             var pending = [seed.subtopology]
             while let index = pending.popLast() {
-                guard visited.insert(index).inserted else { continue }
+                guard !visited.contains(index) else { continue }
+                visited.insert(index)
                 for sink in topology.subtopologies[index].repartitionSinkTopics where counts[sink] == nil {
                     counts[sink] = seed.count
                     pending += readers[sink] ?? []
@@ -161,14 +163,11 @@ struct ConfiguredTopology {
 
 extension CreateTopicsRequest.CreatableTopic {
     fileprivate init(_ topic: StreamsGroupHeartbeatRequest.TopicInfo, partitions: Int32) {
-        self.init()
-        (name, numPartitions, replicationFactor) = (
-            topic.name, partitions, topic.replicationFactor == 0 ? -1 : topic.replicationFactor
-        )
+        self.init(
+            name: topic.name, numPartitions: partitions,
+            replicationFactor: topic.replicationFactor == 0 ? -1 : topic.replicationFactor)
         configs = topic.topicConfigs.map {
-            var row = CreateTopicsRequest.CreatableTopicConfig()
-            (row.name, row.value) = ($0.key, $0.value)
-            return row
+            CreateTopicsRequest.CreatableTopicConfig(name: $0.key, value: $0.value)
         }
     }
 }

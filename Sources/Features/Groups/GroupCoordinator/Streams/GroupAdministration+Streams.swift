@@ -10,15 +10,14 @@ extension GroupAdministration {
     /// Handles StreamsGroupDescribe.
     func describeStreams(_ name: Name, withTopologyDescription: Bool) -> StreamsGroupDescribeResponse.DescribedGroup {
         guard let group = store.modernIfAny(name), let topology = group.topology else {
-            return .init(name.text, store.absence(of: name, as: .streams))
+            return .init(group: name.text, refusal: store.absence(of: name, as: .streams))
         }
-        var row = Response.DescribedGroup()
-        (row.groupId, row.groupState, row.groupEpoch, row.assignmentEpoch) = (
-            name.text, group.stateName, group.epoch, group.assignment.targetEpoch
-        )
-        row.topology = Response.Topology(ConfiguredTopology(topology, store.image.topics))
+        var row = Response.DescribedGroup(
+            groupId: name.text, groupState: group.stateName, groupEpoch: group.epoch,
+            assignmentEpoch: group.assignment.targetEpoch,
+            topology: Response.Topology(ConfiguredTopology(topology: topology, topics: store.image.topics)))
         row.members = group.orderedMembers.map {
-            Response.Member($0, target: group.assignment.targets[$0.id] ?? [:], topology)
+            Response.Member(member: $0, target: group.assignment.targets[$0.id] ?? [:], topology: topology)
         }
         row.assignorName = store.settings(of: name).taskAssignor
         if withTopologyDescription { row.add(group.topologyDescription) }
@@ -27,9 +26,8 @@ extension GroupAdministration {
 }
 
 extension StreamsGroupDescribeResponse.DescribedGroup {
-    init(_ group: String, _ refusal: MemberRefusal) {
-        self.init()
-        (groupId, (errorCode, errorMessage)) = (group, refusal.fields)
+    init(group: String, refusal: MemberRefusal) {
+        self.init(errorCode: refusal.code, errorMessage: refusal.errorMessage, groupId: group)
     }
 
     fileprivate mutating func add(_ stored: StoredTopologyDescription?) {
@@ -46,10 +44,10 @@ extension StreamsGroupDescribeResponse.DescribedGroup {
 extension Response.Topology {
     fileprivate init(_ configured: ConfiguredTopology) {
         func describe(_ topic: StreamsGroupHeartbeatRequest.TopicInfo) -> Response.TopicInfo {
-            var row = Response.TopicInfo()
-            (row.name, row.replicationFactor) = (topic.name, topic.replicationFactor)
-            row.partitions = configured.partitionCounts[topic.name] ?? topic.partitions
-            row.topicConfigs = topic.topicConfigs.map { .init($0.key, $0.value) }
+            var row = Response.TopicInfo(
+                name: topic.name, partitions: configured.partitionCounts[topic.name] ?? topic.partitions,
+                replicationFactor: topic.replicationFactor)
+            row.topicConfigs = topic.topicConfigs.map { .init(key: $0.key, value: $0.value) }
             return row
         }
         self.init()
@@ -68,7 +66,7 @@ extension Response.Topology {
 }
 
 extension Response.Member {
-    fileprivate init(_ member: ModernMember, target: PartitionSet, _ topology: StreamsTopology) {
+    fileprivate init(member: ModernMember, target: PartitionSet, topology: StreamsTopology) {
         self.init()
         let streams = member.metadata.streams ?? .init()
         (memberId, memberEpoch, topologyEpoch, processId) = (
@@ -79,33 +77,23 @@ extension Response.Member {
         )
         instanceId = member.metadata.instanceID?.text
         userEndpoint = streams.host.map {
-            var endpoint = Response.Endpoint()
-            (endpoint.host, endpoint.port) = ($0, streams.port)
-            return endpoint
+            Response.Endpoint(host: $0, port: streams.port)
         }
-        clientTags = streams.tags.sorted(by: <).map { .init($0.key, $0.value) }
+        clientTags = streams.tags.sorted(by: <).map { .init(key: $0.key, value: $0.value) }
         (assignment, targetAssignment) = (
-            .init(member.current.assigned.withoutEpochs, topology), .init(target, topology)
+            .init(assigned: member.current.assigned.withoutEpochs, topology: topology),
+            .init(assigned: target, topology: topology)
         )
     }
 }
 
 extension Response.Assignment {
-    fileprivate init(_ assigned: PartitionSet, _ topology: StreamsTopology) {
-        func describe(_ subtopology: StreamsTopology.Subtopology, _ partitions: [Int32]) -> Response.TaskIds {
-            var row = Response.TaskIds()
-            (row.subtopologyId, row.partitions) = (subtopology.subtopologyId, partitions)
-            return row
+    fileprivate init(assigned: PartitionSet, topology: StreamsTopology) {
+        func describe(_ subtopology: StreamsTopology.Subtopology, partitions: [Int32]) -> Response.TaskIds {
+            Response.TaskIds(subtopologyId: subtopology.subtopologyId, partitions: partitions)
         }
         self.init()
         activeTasks = topology.tasks(in: assigned, areStandby: false).map(describe)
         standbyTasks = topology.tasks(in: assigned, areStandby: true).map(describe)
-    }
-}
-
-extension Response.KeyValue {
-    fileprivate init(_ key: String, _ value: String) {
-        self.init()
-        (self.key, self.value) = (key, value)
     }
 }

@@ -42,7 +42,7 @@ final class GroupMetricsCollector {
         guard reports.contains(where: { !$0.groups.isEmpty }) else { return finish(reports, [], completion) }
         let times = recordTimes
         do {
-            try loop.run(
+            try loop.runOrRefuse(
                 on: pool, job: { Plan(reports, times) },
                 completion: { [self] in lookUp($0, reports, until: deadline, completion) })
         } catch {
@@ -60,13 +60,13 @@ final class GroupMetricsCollector {
             on: loop, within: deadline - loop.now, else: {},
             completion: { [self] _ in finish(reports, plan.lags, completion) })
         let results = ResultCollector<Void>(count: shards.count) { _ in round.finish(()) }
-        for (place, shard) in shards.enumerated() {
+        for (index, shard) in shards.enumerated() {
             let places = plan.lookups[shard]
             peers.call(
                 ShardIndex(shard), { $0.findRecordTimes(at: places, completion: $1) },
                 completion: { [self] (found: [RecordLocation: Int64]) in
                     if !round.isFinished { recordTimes.store(found) }
-                    results.put((), at: place)
+                    results.put((), at: index)
                 })
         }
     }

@@ -162,7 +162,7 @@ private struct DeadLetterAttempt {
         let wereDeleted = originals.isEmpty && letters.firstOffset < partition.hosted.log.logStartOffset
         let timestamp = environment.loop.wallClockMs
         environment.loop.run(
-            patientlyOn: environment.writer.pool,
+            on: environment.writer.pool,
             job: { [letters] in letters.batch(from: originals, below: end, limits: limits, timestamp: timestamp) }
         ) { batch in
             send(batch, to: destination, wereDeleted: wereDeleted)

@@ -37,8 +37,9 @@ struct AssignmentInput {
             for (topic, partitions) in member.last.ordered where member.topics.contains(topic) {
                 let count = partitionCounts[topic] ?? 0
                 for partition in partitions where partition >= 0 && partition < count {
-                    let place = TopicIDPartition(topicID: topic, partition: partition)
-                    if taken.insert(place).inserted { kept.append(place) }
+                    let key = TopicIDPartition(topicID: topic, partition: partition)
+                    let isFree = taken.insert(key).inserted
+                    if isFree { kept.append(key) }
                 }
             }
             return kept
@@ -50,7 +51,7 @@ struct AssignmentInput {
         var targets: [Name: PartitionSet] = [:]
         for (member, partitions) in zip(members, given) {
             var target: PartitionSet = [:]
-            for place in partitions { target.insert(place.topicID, place.partition) }
+            for key in partitions { target.insert(topic: key.topicID, partition: key.partition) }
             targets[member.id] = target
         }
         return targets

@@ -6,7 +6,7 @@ import MartletCollections
 extension UniformAssignor {
     static func assignHeterogeneous(_ input: AssignmentInput) -> [Name: PartitionSet] {
         var balance = Balance(input)
-        let open = Dictionary(grouping: unassigned(input, balance.given), by: \.topicID)
+        let open = Dictionary(grouping: unassigned(in: input, given: balance.given), by: \.topicID)
         // Topics with few subscribers come first, since topics with many subscribers can even out the differences.
         let topics = input.orderedTopics.sorted {
             (balance.readers[$0]?.count ?? 0, $0) < (balance.readers[$1]?.count ?? 0, $1)
@@ -15,7 +15,10 @@ extension UniformAssignor {
         var isMoving = true
         while isMoving {
             isMoving = false
-            for topic in topics where balance.level(topic) { isMoving = true }
+            for topic in topics {
+                let hasMoved = balance.level(topic)
+                if hasMoved { isMoving = true }
+            }
         }
         return input.targets(balance.given)
     }
@@ -32,24 +35,25 @@ private struct Balance {
         // of the time.
         let topics = input.orderedTopics
         let numbers = Dictionary(uniqueKeysWithValues: topics.enumerated().map { ($1, $0) })
-        var places = [[Int]](repeating: [], count: topics.count)
-        var (last, lastNumbers): (Set<UUID>, [Int]) = ([], [])
-        for (place, member) in input.members.enumerated() {
+        var readersByTopic = [[Int]](repeating: [], count: topics.count)
+        var last: Set<UUID> = []
+        var lastNumbers: [Int] = []
+        for (memberIndex, member) in input.members.enumerated() {
             if member.topics != last {
                 (last, lastNumbers) = (member.topics, member.topics.compactMap { numbers[$0] })
             }
-            for number in lastNumbers { places[number].append(place) }
+            for number in lastNumbers { readersByTopic[number].append(memberIndex) }
         }
-        readers = Dictionary(uniqueKeysWithValues: zip(topics, places))
+        readers = Dictionary(uniqueKeysWithValues: zip(topics, readersByTopic))
     }
 
     mutating func hand(out partitions: [TopicIDPartition], of topic: UUID) {
         guard !partitions.isEmpty else { return }
         var poorest = LoadHeap((readers[topic] ?? []).map { ($0, given[$0].count) })
         for partition in partitions {
-            guard let place = poorest.pop(by: { given[$0].count }) else { return }
-            given[place].append(partition)
-            poorest.push(place, given[place].count)
+            guard let memberIndex = poorest.pop(by: { given[$0].count }) else { return }
+            given[memberIndex].append(partition)
+            poorest.push(memberIndex: memberIndex, load: given[memberIndex].count)
         }
     }
 
@@ -62,8 +66,8 @@ private struct Balance {
         guard let least = readers.map({ given[$0].count }).min() else { return false }
         // The heap returns the lowest load first. Negated counts make that the member with the most partitions.
         var richest = LoadHeap(
-            readers.filter { place in
-                given[place].count > least + 1 && given[place].contains { $0.topicID == topic }
+            readers.filter { memberIndex in
+                given[memberIndex].count > least + 1 && given[memberIndex].contains { $0.topicID == topic }
             }.map { ($0, -given[$0].count) })
         guard !richest.isEmpty else { return false }
         var poorest = LoadHeap(readers.map { ($0, given[$0].count) })
@@ -73,9 +77,9 @@ private struct Balance {
             if let index = given[from].lastIndex(where: { $0.topicID == topic }) {
                 given[to].append(given[from].remove(at: index))
                 hasMoved = true
-                richest.push(from, -given[from].count)
+                richest.push(memberIndex: from, load: -given[from].count)
             }
-            poorest.push(to, given[to].count)
+            poorest.push(memberIndex: to, load: given[to].count)
         }
         return hasMoved
     }
@@ -96,12 +100,12 @@ private struct LoadHeap {
 
     var isEmpty: Bool { entries.isEmpty }
 
-    init(_ members: [(place: Int, load: Int)]) {
-        for member in members { push(member.place, member.load) }
+    init(_ members: [(memberIndex: Int, load: Int)]) {
+        for member in members { push(memberIndex: member.memberIndex, load: member.load) }
     }
 
-    mutating func push(_ place: Int, _ load: Int) {
-        entries.insert(place, key: Rank(load: load, member: place))
+    mutating func push(memberIndex: Int, load: Int) {
+        entries.insert(memberIndex, key: Rank(load: load, member: memberIndex))
     }
 
     /// Removes and returns the member with the lowest load, which `load` computes.
@@ -109,7 +113,7 @@ private struct LoadHeap {
         while let (rank, member) = entries.popMin() {
             let current = load(member)
             if current == rank.load { return member }
-            push(member, current)
+            push(memberIndex: member, load: current)
         }
         return nil
     }
