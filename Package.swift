@@ -495,8 +495,9 @@ let clientTargets: [Target] = [
     tests(
         "Client/KafkaClientCore",
         [
-            "AdminCore", "Bytes", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Records", "ReferenceKafka",
-            "Runtime", "ScriptedLinks",
+            "AdminCore", "Bytes", "ConsoleService", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "MartletClient", "MartletStreams", "MirrorTools", "Mirroring", "Records", "ReferenceKafka", "Runtime",
+            "ScriptedLinks", "ShareDelivery", "TopicRecords",
         ]),
     library(
         "Client/AdminCore",
@@ -521,7 +522,7 @@ let clientTargets: [Target] = [
         ]),
     tests(
         "Client/MartletClient",
-        ["Bytes", "KafkaProtocol", "MartletAdmin", "MartletSchemas", "MartletTesting", "Networking"]),
+        ["Bytes", "KafkaClientCore", "KafkaProtocol", "MartletAdmin", "MartletSchemas", "MartletTesting", "Networking"]),
     library("Client/MartletAdmin", ["AdminCore", "Bytes", "KafkaClientCore", "KafkaProtocol", "MartletClient"]),
     library(
         "Client/MartletSchemas",

@@ -56,11 +56,12 @@ struct Command {
 
     /// The balances, when the workers have done all payments so far.
     private func settledAccounts() async throws -> [String: Account] {
-        let ends = try await client.admin.offsets(of: client.admin.partitions(of: payments.name).map(\.id), at: .latest)
+        let partitions = try await client.admin.partitions(of: payments.name).map(\.id)
+        let ends = try await client.admin.positions(of: partitions, at: .latest)
         while true {
             do {
                 let progress = try await client.admin.describeGroup("payments").partitions
-                if ends.allSatisfy({ progress[$0]?.committed ?? 0 >= $1 }) { break }
+                if ends.allSatisfy({ progress[$0]?.committed ?? 0 >= $1.offset }) { break }
             } catch let error as KafkaError where error.code == .notFound {}
             try await Task.sleep(for: .milliseconds(100))
         }

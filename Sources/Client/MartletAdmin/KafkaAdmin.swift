@@ -77,14 +77,18 @@ public struct KafkaAdmin: Sendable {
         try await kafkaClient.describePartitions(of: topic).map { PartitionDescription($0, of: topic) }
     }
 
-    /// The offset of a position in each partition. `latest` is the high watermark, which includes open transactions.
+    /// Looks up a position in each partition. `latest` is the high watermark, which includes open transactions.
     ///
     /// - Throws: `notFound`.
-    public func offsets(of partitions: [TopicPartition], at position: Position) async throws
-        -> [TopicPartition: Int64]
+    public func positions(of partitions: [TopicPartition], at position: Position) async throws
+        -> [TopicPartition: MartletClient.LogPosition]
     {
-        try await kafkaClient.offsets(of: partitions, at: position, isolation: .readUncommitted).mapKeys(
-            TopicPartition.init)
+        var found = try await kafkaClient.positions(of: partitions, at: position, isolation: .readUncommitted)
+        if case .offset = position {
+            let offsets = found.mapValues(\.offset)
+            found = try await driver.call { client, reply in client.positions(at: offsets) { reply($0) } }
+        }
+        return found.mapValues { MartletClient.LogPosition($0) }.mapKeys(TopicPartition.init)
     }
 
     /// All settings of a resource, by Kafka's names.
@@ -124,12 +128,18 @@ public struct KafkaAdmin: Sendable {
         }
     }
 
-    /// Sets the offsets of the next records that a group without members reads. It need not exist yet.
+    /// Sets the positions of the next records that a group without members reads. It need not exist yet.
     ///
-    /// - Throws: `rejected` if it has members; `notFound` for a partition, while the others are set.
-    public func setOffsets(ofGroup group: String, to offsets: [TopicPartition: Int64]) async throws {
-        try require(offsets: offsets.values)
-        let wanted = offsets.mapKeys { $0.core }.mapValues { GroupOffset(offset: $0) }
+    /// Get them from ``positions(of:at:)`` or from records. The group then notices if a log is truncated before it reads.
+    ///
+    /// - Throws: `rejected` if it has members; `notFound` for a partition, while the others are set; `notFound` for a
+    ///   position in a topic that was deleted and created again, and then none is set.
+    public func setPositions(ofGroup group: String, to positions: [TopicPartition: MartletClient.LogPosition])
+        async throws
+    {
+        try require(offsets: positions.values.map(\.offset))
+        try await kafkaClient.checkTopicIDs(of: positions)
+        let wanted = positions.mapKeys { $0.core }.mapValues { GroupOffset($0.core) }
         let outcomes = try await driver.call(isChange: true) { client, reply in
             client.admin.groups.setOffsets(of: group, to: wanted) { reply($0) }
         }

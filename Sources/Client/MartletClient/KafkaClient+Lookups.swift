@@ -20,9 +20,19 @@ extension KafkaClient {
         return found.partitions
     }
 
+    /// Throws `notFound` if another topic has replaced that of a position.
+    package func checkTopicIDs(of positions: [TopicPartition: LogPosition]) async throws {
+        let ids = positions.mapValues(\.core.topicID).filter { !$0.value.isZero }
+        let cluster = try await metadata(of: Array(Set(ids.keys.map(\.topic))))
+        for (partition, id) in ids {
+            guard let current = cluster.topics[partition.topic]?.id, current != id else { continue }
+            throw KafkaError(.topicDeleted(partition.topic))
+        }
+    }
+
     /// Unlike a consumer's own lookups, this one does not wait for partitions that are missing.
-    package func offsets(of partitions: [TopicPartition], at position: Position, isolation: IsolationLevel)
-        async throws -> [CorePartition: Int64]
+    package func positions(of partitions: [TopicPartition], at position: Position, isolation: IsolationLevel)
+        async throws -> LogPositions
     {
         for partition in partitions { try require(topic: partition.topic) }
         let cluster = try await metadata(of: Array(Set(partitions.map(\.topic))))
@@ -30,18 +40,18 @@ extension KafkaClient {
             let code = cluster.topicErrors[partition.topic] ?? .unknownTopicOrPartition
             throw KafkaError(ClientError(code, doing: "finding \(partition)"))
         }
-        return try await driver.call { $0.offsets(of: partitions, at: position, isolation: isolation, reply: $1) }
+        return try await driver.call { $0.positions(of: partitions, at: position, isolation: isolation, reply: $1) }
     }
 }
 
 extension Client: Driver {
-    func offsets(
+    func positions(
         of partitions: [TopicPartition], at position: Position, isolation: IsolationLevel,
-        reply: Reply<[CorePartition: Int64]>
+        reply: Reply<LogPositions>
     ) {
         if case .offset(..<0) = position {
             return reply.resolve(.failure(KafkaError(.invalidArgument, "an offset must not be negative")))
         }
-        offsets(of: Set(partitions.map(\.core)), at: position.core, isolationLevel: isolation) { reply($0) }
+        positions(of: Set(partitions.map(\.core)), at: position.core, isolationLevel: isolation) { reply($0) }
     }
 }

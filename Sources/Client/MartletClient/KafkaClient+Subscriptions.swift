@@ -12,10 +12,11 @@ extension KafkaClient {
             guard let start = configuration.start else {
                 throw KafkaError(.invalidArgument, "a consumer without a group needs a start")
             }
-            let ends = try await offsets(of: partitions, at: .latest, isolation: .readUncommitted)
-            let starts = try await offsets(of: partitions, at: start, isolation: fetching.isolationLevel)
+            let ends = try await positions(of: partitions, at: .latest, isolation: .readUncommitted)
+            let starts = try await positions(of: partitions, at: start, isolation: fetching.isolationLevel)
             return .partitions(
-                fetching, starts: starts, ends: untilEnd ? ends : nil, readsAddedPartitions: readsAddedPartitions)
+                fetching, starts: starts, ends: untilEnd ? ends.mapValues(\.offset) : nil,
+                readsAddedPartitions: readsAddedPartitions)
         }
         switch subscription {
         case .group(let group, let topics):

@@ -123,3 +123,16 @@ def test_the_offset_of_a_group_that_begins_at_the_end_gets_an_epoch(commands):
     with member(commands.broker) as other:
         (committed,) = other.committed([TopicPartition("t", 0)], 60)
     assert (committed.offset, committed.leader_epoch) == (2, 0)
+
+
+def test_a_reset_stores_the_epoch_of_its_record_so_that_librdkafka_goes_on_committing(commands):
+    write(commands, "old", 3)
+    commands.broker.stop()
+    commands.broker.start()
+    commands.run("group reset-offsets readers --topic t --to-offset 1 --execute")
+    with member(commands.broker) as reader:
+        (committed,) = reader.committed([TopicPartition("t", 0)], 60)
+        assert (committed.offset, committed.leader_epoch) == (1, 0)
+        reader.assign([TopicPartition("t", 0)])
+        assert reader.poll(60).offset() == 1
+        assert reader.commit(asynchronous=False)[0].offset == 2

@@ -170,7 +170,7 @@ def test_groups_continue_at_the_same_record(export, kafka):
     for offset in range(end + 2):
         done = sum(each < offset for each, _ in originals)
         expected = copied[done][0] if done < len(copied) else copied[-1][0] + 1
-        assert mirrors.offsets(kafka, f"{export.name}-{offset}") == {(export.copy, 0): (expected, -1, "mine")}
+        assert mirrors.offsets(kafka, f"{export.name}-{offset}") == {(export.copy, 0): (expected, 0, "mine")}
     assert mirrors.offsets(kafka, "other") == {}
 
     group = export.name + "-7"

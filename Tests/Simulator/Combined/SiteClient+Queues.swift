@@ -56,7 +56,7 @@ extension SiteClient {
             var rows: [Row] = []
             // Its own completion keeps the reader alive.
             var reader: RangeReader?
-            reader = RangeReader(ranges, client: links.client) { record, partition in
+            reader = RangeReader(ranges.mapValues(LogRange.unverified), client: links.client) { record, partition in
                 rows.append(makeRow(record, partition))
                 return true
             } completion: { result in

@@ -89,7 +89,7 @@ extension ClusterSession {
         _ count: Int, in bounds: ReadingBounds, isolationLevel: IsolationLevel, to output: RecordOutput
     ) {
         var output = output
-        let reader = PageReader(client: client, isolationLevel: isolationLevel, filter: output.filter)
+        let reader = PageReader(of: nil, client: client, isolationLevel: isolationLevel, filter: output.filter)
         let read = orFail { [self] (page: (records: [[UInt8]], rest: OffsetRanges)) in
             write(Array(page.records.reversed().joined()))
             finish()

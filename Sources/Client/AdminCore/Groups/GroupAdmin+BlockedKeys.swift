@@ -110,7 +110,7 @@ extension GroupAdmin {
         var reader: RangeReader?
         let timer = client.loop.schedule(after: client.configuration.callTimeout) { reader?.stop() }
         reader = RangeReader(
-            [partition: offsets], client: client, isolationLevel: .readUncommitted, fetchBytes: 16 << 10
+            [partition: .unverified(offsets)], client: client, isolationLevel: .readUncommitted, fetchBytes: 16 << 10
         ) { record, _ in
             keys[record.offset] = record.key.map { Array($0.prefix(Self.maximumKeyBytes)) }
             return true

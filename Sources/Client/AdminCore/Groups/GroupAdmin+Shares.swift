@@ -138,7 +138,9 @@ extension GroupAdmin {
         of group: String, isShared: Bool, completion: @escaping AdminCompletion<[TopicPartition: GroupOffset]>
     ) {
         guard isShared else { return client.committedOffsets(of: group, completion: completion) }
-        progress(ofShareGroup: group) { completion($0.map { $0.mapValues { GroupOffset(offset: $0.start) } }) }
+        progress(ofShareGroup: group) {
+            completion($0.map { $0.mapValues { GroupOffset(.unverified(offset: $0.start)) } })
+        }
     }
 
     /// For a group without members. -1 deletes a position.

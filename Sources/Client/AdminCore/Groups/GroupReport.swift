@@ -138,7 +138,7 @@ extension GroupAdmin {
             }
             guard description.kind != .share else {
                 let found = orFail(completion) { (shares: [TopicPartition: ShareProgress]) in
-                    let starts = shares.mapValues { GroupOffset(offset: $0.start) }
+                    let starts = shares.mapValues { GroupOffset(.unverified(offset: $0.start)) }
                     addDetails(to: shares) { shares in
                         measure(description, starts, shares) { completion(.success($0)) }
                     }

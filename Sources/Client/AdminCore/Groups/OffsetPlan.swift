@@ -143,13 +143,13 @@ extension GroupAdmin {
         }
     }
 
-    /// Sets the offsets that `planReset` has computed.
+    /// Sets the offsets that `planReset` has computed. Those of a consumer group get their leader epochs in the present logs.
     ///
     /// - Parameter completion: is given the error of each partition whose offset may not be set, in the order of the moves.
     package func reset(
         _ group: String, by moves: [OffsetMove], completion: @escaping AdminCompletion<[ClientError]>
     ) {
-        let offsets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, GroupOffset(offset: $0.to)) })
+        let offsets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, $0.to) })
         let committed = orFail(completion) { (outcomes: [TopicPartition: Result<Void, ClientError>]) in
             let errors = moves.compactMap { move -> ClientError? in
                 switch outcomes[move.partition] {
@@ -160,11 +160,15 @@ extension GroupAdmin {
             }
             completion(.success(errors))
         }
-        describe(group) {
-            guard (try? $0.get().kind) == .share else {
-                return setOffsets(of: group, to: offsets, completion: committed)
+        let found = orFail(completion) { (positions: LogPositions) in
+            setOffsets(of: group, to: positions.mapValues { GroupOffset($0) }, completion: committed)
+        }
+        describe(group) { result in
+            if (try? result.get().kind) == .share {
+                setStartOffsets(of: group, to: offsets, completion: committed)
+            } else {
+                client.positions(at: offsets, completion: found)
             }
-            setStartOffsets(of: group, to: offsets.mapValues(\.offset), completion: committed)
         }
     }
 

@@ -5,9 +5,12 @@ import MartletNetworking
 
 /// An offset that was looked up.
 public struct ListedOffset: Sendable, Equatable {
-    public let offset: Int64
+    /// It is unverified for `StartPosition.offset`, for which no request is sent.
+    public let position: LogPosition
     /// Of the record found by time, in milliseconds since 1970; -1 otherwise.
     public let timestamp: Int64
+
+    public var offset: Int64 { position.offset }
 }
 
 extension Client {
@@ -48,20 +51,30 @@ extension Client {
     }
 
     /// Looks up the same position in each partition. It fails if it does for any of them.
+    package func positions(
+        of partitions: some Sequence<TopicPartition>, at position: StartPosition, isolationLevel: IsolationLevel,
+        completion: @escaping (Result<LogPositions, ClientError>) -> Void
+    ) {
+        let wanted = Dictionary(uniqueKeysWithValues: partitions.map { ($0, position) })
+        listOffsets(wanted, isolationLevel: isolationLevel) { results in
+            var positions = LogPositions()
+            for (partition, result) in results {
+                switch result {
+                case .success(let found): positions[partition] = found.position
+                case .failure(let error): return completion(.failure(error))
+                }
+            }
+            completion(.success(positions))
+        }
+    }
+
+    /// As `positions(of:at:isolationLevel:completion:)`, for offsets that are counted or compared, and not stored.
     package func offsets(
         of partitions: some Sequence<TopicPartition>, at position: StartPosition, isolationLevel: IsolationLevel,
         completion: @escaping (Result<[TopicPartition: Int64], ClientError>) -> Void
     ) {
-        let wanted = Dictionary(uniqueKeysWithValues: partitions.map { ($0, position) })
-        listOffsets(wanted, isolationLevel: isolationLevel) { results in
-            var offsets: [TopicPartition: Int64] = [:]
-            for (partition, result) in results {
-                switch result {
-                case .success(let found): offsets[partition] = found.offset
-                case .failure(let error): return completion(.failure(error))
-                }
-            }
-            completion(.success(offsets))
+        positions(of: partitions, at: position, isolationLevel: isolationLevel) { result in
+            completion(result.map { $0.mapValues(\.offset) })
         }
     }
 }
@@ -100,7 +113,7 @@ private final class OffsetLookup {
         client.track(topics: open.keys.lazy.map(\.topic))
         for (partition, position) in open {
             if case .offset(let offset) = position {
-                settle(partition, .success(ListedOffset(offset: offset, timestamp: -1)))
+                settle(partition, .success(ListedOffset(position: .unverified(offset: offset), timestamp: -1)))
             }
         }
         attempt()
@@ -180,7 +193,10 @@ private final class OffsetLookup {
             return failed(
                 partition, ClientError(partitionResponse.errorCode, doing: "looking up an offset of \(partition)"))
         }
-        let listed = ListedOffset(offset: partitionResponse.offset, timestamp: partitionResponse.timestamp)
+        let position = LogPosition(
+            topicID: client.metadata.topics[partition.topic]?.id ?? .zero, offset: partitionResponse.offset,
+            leaderEpoch: partitionResponse.leaderEpoch)
+        let listed = ListedOffset(position: position, timestamp: partitionResponse.timestamp)
         settle(partition, .success(listed))
     }
 

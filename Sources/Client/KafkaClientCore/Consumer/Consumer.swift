@@ -80,10 +80,14 @@ public final class Consumer {
         client.observeMetadata(for: self) { [weak self] in self?.metadataChanged() }
     }
 
+    /// Starts to read a partition at a stored position. If the log does not have it any more, that is a `LostPosition`.
+    public func assign(_ partition: TopicPartition, at position: LogPosition) {
+        assign(partition, from: .offset(position.offset))
+        positions[partition]?.history.seek(to: position)
+    }
+
     /// Starts to read a partition, or to read it from elsewhere.
-    ///
-    /// - Parameter leaderEpoch: the one that was stored with the offset of `start`, as in `GroupOffset`; -1 if there is none.
-    public func assign(_ partition: TopicPartition, from start: StartPosition, leaderEpoch: Int32 = -1) {
+    public func assign(_ partition: TopicPartition, from start: StartPosition) {
         let earlier = positions[partition]
         if earlier == nil { order.append(partition) }
         let history = earlier?.history ?? ReadHistory()
@@ -92,7 +96,6 @@ public final class Consumer {
             history.restart()
         }
         switch start {
-        case .offset(let offset) where leaderEpoch >= 0: history.restart(at: offset, leaderEpoch: leaderEpoch)
         case .offset: break
         case .earliest, .latest, .timestamp, .notOlderThan: history.restart()
         }
@@ -128,9 +131,9 @@ public final class Consumer {
         return position.offset
     }
 
-    /// The leader epoch to store with an offset that was reached, for a later `assign`; -1 if it is unknown.
-    public func leaderEpoch(before offset: Int64, of partition: TopicPartition) -> Int32 {
-        positions[partition]?.history.leaderEpoch(before: offset) ?? -1
+    /// The position to store for an offset that was reached. It is unverified if the partition is not assigned.
+    public func position(at offset: Int64, of partition: TopicPartition) -> LogPosition {
+        positions[partition]?.history.position(at: offset) ?? .unverified(offset: offset)
     }
 
     public func close() {
@@ -239,7 +242,9 @@ extension Consumer {
             guard let self else { return }
             for (partition, start, generation) in generations where positions[partition]?.generation == generation {
                 switch results[partition] {
-                case .success(let found)?: begin(partition, at: found.offset)
+                case .success(let found)?:
+                    positions[partition]?.history.seek(to: found.position)
+                    begin(partition, at: found.offset)
                 case .failure(let error)? where error.isRetriable && configuration.failureBackoff != nil:
                     positions[partition]?.phase = .unpositioned(start)
                 case .failure(let error)?: fail(partition, error, retry: .unpositioned(start))

@@ -5,8 +5,23 @@ import MartletNetworking
 
 /// Offsets by partition.
 public typealias OffsetRanges = [TopicPartition: Range<Int64>]
-/// For each partition, the leader epoch that belongs to a stored offset: no record before that offset has a later one.
-public typealias LeaderEpochs = [TopicPartition: Int32]
+
+/// The records of a partition from a position on.
+public struct LogRange {
+    let start: LogPosition
+    let offsets: Range<Int64>
+
+    /// - Parameter end: the offset after the last record.
+    public init(from start: LogPosition, until end: Int64) {
+        self.start = start
+        offsets = start.offset..<max(start.offset, end)
+    }
+
+    /// Offsets in whichever log the partition has when they are read.
+    public static func unverified(_ offsets: Range<Int64>) -> LogRange {
+        LogRange(from: .unverified(offset: offsets.lowerBound), until: offsets.upperBound)
+    }
+}
 
 /// Reads the records of some ranges of offsets, once. It reads only while it is retained.
 ///
@@ -27,11 +42,10 @@ public final class RangeReader: ConsumerDelegate {
     private var histories: [TopicPartition: ReadHistory] = [:]
 
     /// - Parameters:
-    ///   - leaderEpochs: for the starts of the ranges, to notice a truncation since they were found.
     ///   - fetchBytes: of one partition in a response, which has at most twice as many, or 1 MiB.
     ///   - visit: returns false to end the reading before this record.
     public init(
-        _ ranges: OffsetRanges, leaderEpochs: LeaderEpochs = [:], client: Client,
+        _ ranges: [TopicPartition: LogRange], client: Client,
         isolationLevel: IsolationLevel = .readCommitted,
         fetchBytes: Int32 = 1 << 20,
         visit: @escaping (ConsumedRecord, TopicPartition) -> Bool,
@@ -41,22 +55,20 @@ public final class RangeReader: ConsumerDelegate {
         (configuration.isolationLevel, configuration.offsetReset) = (isolationLevel, .earliest)
         (configuration.partitionMaximumBytes, configuration.maximumBytes) = (fetchBytes, max(2 * fetchBytes, 1 << 20))
         consumer = Consumer(client: client, configuration: configuration)
-        (rest, self.visit, self.completion) = (ranges.filter { !$0.value.isEmpty }, visit, completion)
+        rest = ranges.mapValues(\.offsets).filter { !$0.value.isEmpty }
+        self.visit = visit
+        self.completion = completion
         consumer.delegate = self
-        for (partition, range) in rest {
-            consumer.assign(partition, from: .offset(range.lowerBound), leaderEpoch: leaderEpochs[partition] ?? -1)
-        }
+        for (partition, range) in ranges where !range.offsets.isEmpty { consumer.assign(partition, at: range.start) }
         histories = consumer.positions.mapValues(\.history)
         if rest.isEmpty { client.loop.atEndOfTick { [weak self] in self?.stop() } }
     }
 
-    /// The epochs with which another reader continues at `rest`.
-    public var leaderEpochs: LeaderEpochs {
-        var epochs = LeaderEpochs()
-        for (partition, range) in rest {
-            epochs[partition] = histories[partition]?.leaderEpoch(before: range.lowerBound)
-        }
-        return epochs
+    /// The starts of `rest`, at which another reader continues.
+    public var positions: LogPositions {
+        var positions = LogPositions()
+        for (partition, range) in rest { positions[partition] = histories[partition]?.position(at: range.lowerBound) }
+        return positions
     }
 
     /// Ends the reading with a success, unless it has ended.

@@ -30,9 +30,23 @@ final class ReadHistory {
         lastBatch = nil
     }
 
+    /// Prepares for reading from `position`. The batches that were read are kept if the position was made from them.
+    func seek(to position: LogPosition) {
+        if !position.topicID.isZero, position.topicID != topicID {
+            topicID = position.topicID
+            restart()
+        }
+        guard position.leaderEpoch >= 0 else { return }
+        let adjacentEpochs = [leaderEpoch(before: position.offset), leaderEpoch(before: position.offset &+ 1)]
+        if covers(position.offset), adjacentEpochs.contains(position.leaderEpoch) { return }
+        restart(at: position.offset, leaderEpoch: position.leaderEpoch)
+    }
+
     /// Adds a batch that is read from `position` on.
     func append(_ batch: RecordBatchHeader, readFrom position: Int64) {
         if !covers(position) { restart(at: position) }
+        // The start may have got the leader's present epoch, which is too late for a commit: see `LeaderEpochSearch`.
+        if position == startOffset { epochBeforeStart = min(epochBeforeStart, batch.partitionLeaderEpoch) }
         while let last = epochs.last, last.firstOffset >= position { epochs.removeLast() }
         if epochs.last?.leaderEpoch != batch.partitionLeaderEpoch {
             epochs.append(Epoch(leaderEpoch: batch.partitionLeaderEpoch, firstOffset: position))
@@ -48,6 +62,10 @@ final class ReadHistory {
     func leaderEpoch(before offset: Int64) -> Int32 {
         guard offset > 0, covers(offset) else { return -1 }
         return epochs.last { $0.firstOffset < offset }?.leaderEpoch ?? epochBeforeStart
+    }
+
+    func position(at offset: Int64) -> LogPosition {
+        LogPosition(topicID: topicID, offset: offset, leaderEpoch: leaderEpoch(before: offset))
     }
 
     /// The first offset that was read in an epoch after `leaderEpoch`; nil if there is none.

@@ -93,7 +93,8 @@ extension OffsetFetchResponse {
             _ topic: String, _ partition: Int32, _ offset: Int64, _ epoch: Int32, _ metadata: String?,
             _ error: ErrorCode
         ) -> Row {
-            let offset = GroupOffset(offset: offset, leaderEpoch: epoch, metadata: metadata ?? "")
+            let position = LogPosition(topicID: .zero, offset: offset, leaderEpoch: epoch)
+            let offset = GroupOffset(position, metadata: metadata ?? "")
             return (TopicPartition(topic: topic, partition: partition), offset, error)
         }
         let old = topics.flatMap { topic in
@@ -127,7 +128,7 @@ extension OffsetCommitRequest {
                 var partition = OffsetCommitRequestPartition()
                 partition.partitionIndex = entry.key.partition
                 partition.committedOffset = entry.value.offset
-                partition.committedLeaderEpoch = entry.value.leaderEpoch
+                partition.committedLeaderEpoch = entry.value.position.leaderEpoch
                 partition.committedMetadata = entry.value.metadata
                 return partition
             }

@@ -76,9 +76,18 @@ public final class GroupConsumer {
         member.subscribe(to: topics)
     }
 
-    /// Commits the offsets of the next records to read. It fails with `partitionsLost` unless all partitions are the member's.
-    public func commit(_ offsets: [TopicPartition: Int64], completion: @escaping (Result<Void, ClientError>) -> Void) {
-        commits.commit(offsets, completion: completion)
+    /// The positions to commit for offsets that the member has reached. That includes partitions that are being revoked.
+    public func positions(at offsets: [TopicPartition: Int64]) -> LogPositions {
+        var positions = LogPositions()
+        for (partition, offset) in offsets {
+            positions[partition] = commits.owned[partition]?.position(at: offset) ?? .unverified(offset: offset)
+        }
+        return positions
+    }
+
+    /// Commits the positions of the next records to read. It fails with `partitionsLost` unless all partitions are the member's.
+    public func commit(_ positions: LogPositions, completion: @escaping (Result<Void, ClientError>) -> Void) {
+        commits.commit(positions, completion: completion)
     }
 
     /// Commits what was processed, leaves the group, and calls `completion` when that is done or cannot be.
@@ -185,24 +194,28 @@ public final class GroupConsumer {
         guard !wanted.isEmpty else { return read(partitions(of: assignment), from: committed, ends: [:]) }
         client.listOffsets(wanted, isolationLevel: configuration.fetching.isolationLevel) { [weak self] results in
             guard let self, !isClosed, !partitions(of: assignment).isEmpty else { return }
-            let ends = results.filter { self.starting[$0.key] == assignment }.compactMapValues { try? $0.get().offset }
+            let ends = results.filter { self.starting[$0.key] == assignment }.compactMapValues {
+                try? $0.get().position
+            }
             read(partitions(of: assignment), from: committed, ends: ends)
         }
     }
 
     private func read(
-        _ partitions: [TopicPartition], from offsets: [TopicPartition: GroupOffset], ends: [TopicPartition: Int64]
+        _ partitions: [TopicPartition], from offsets: [TopicPartition: GroupOffset], ends: LogPositions
     ) {
         for partition in partitions {
             let committed = offsets[partition]
-            guard let start = (committed?.offset ?? ends[partition]).map(StartPosition.offset) ?? start(of: partition)
-            else {
+            if let position = committed?.position ?? ends[partition] {
+                consumer.assign(partition, at: position)
+            } else if let start = start(of: partition) {
+                consumer.assign(partition, from: start)
+            } else {
                 return fail(
                     ClientError(
                         .broker(.offsetOutOfRange), "group \(configuration.group) has no offset of \(partition)"))
             }
             starting[partition] = nil
-            consumer.assign(partition, from: start, leaderEpoch: committed?.leaderEpoch ?? -1)
             if let history = consumer.positions[partition]?.history {
                 commits.add(partition, history: history, committed: committed?.offset)
             }
@@ -236,12 +249,12 @@ public final class GroupConsumer {
         let offsets = delegate?.processedOffsets(of: self).filter { partition, offset in
             commits.needsCommit(offset, of: partition) && client.metadata.topics[partition.topic] != nil
         }
-        commitOrWarn(offsets ?? [:], completion: completion)
+        commitOrWarn(positions(at: offsets ?? [:]), completion: completion)
     }
 
-    private func commitOrWarn(_ offsets: [TopicPartition: Int64], completion: @escaping () -> Void) {
+    private func commitOrWarn(_ positions: LogPositions, completion: @escaping () -> Void) {
         guard configuration.commitsOffsets else { return completion() }
-        commits.commit(offsets, within: .seconds(10)) { [weak self] result in
+        commits.commit(positions, within: .seconds(10)) { [weak self] result in
             if let self, case .failure(let error) = result { delegate?.groupConsumer(self, couldNotCommit: error) }
             completion()
         }

@@ -7,24 +7,13 @@ import MartletNetworking
 
 /// Commits a member's offsets while it owns their partitions. One commit at a time, so that none overtakes an earlier one.
 final class OffsetCommitter {
-    typealias Offsets = [TopicPartition: Int64]
-    typealias Positions = [TopicPartition: Position]
     /// Gets the error code of each partition.
     typealias Responded = (Result<[ErrorCode], ClientError>) -> Void
     /// Makes one attempt.
-    typealias Sender = (Positions, MemberIdentity, @escaping Responded) -> Void
-
-    /// An offset, with what identifies its log.
-    struct Position {
-        let offset: Int64
-        /// -1 if it is unknown.
-        let leaderEpoch: Int32
-        /// Zero if it is unknown.
-        let topicID: UUID
-    }
+    typealias Sender = (LogPositions, MemberIdentity, @escaping Responded) -> Void
 
     private struct Commit {
-        let offsets: Positions
+        let offsets: LogPositions
         /// The value of `losses` when it was requested.
         let losses: Int
         let deadline: MonotonicTime
@@ -35,7 +24,7 @@ final class OffsetCommitter {
     /// The member's partitions.
     private(set) var owned: [TopicPartition: ReadHistory] = [:]
     /// What the coordinator is known to have of them.
-    private var stored: Positions = [:]
+    private var stored: LogPositions = [:]
     private let client: Client
     private let member: any GroupMember
     private var queue = Deque<Commit>()
@@ -51,7 +40,7 @@ final class OffsetCommitter {
     /// Adds a partition to the member's.
     func add(_ partition: TopicPartition, history: ReadHistory, committed: Int64?) {
         owned[partition] = history
-        stored[partition] = committed.map { position(at: $0, of: partition) }
+        stored[partition] = committed.map(history.position)
     }
 
     func remove(_ partition: TopicPartition) {
@@ -68,10 +57,11 @@ final class OffsetCommitter {
         return stored.offset != offset || stored.topicID != history.topicID || lacksEpoch
     }
 
-    private func position(at offset: Int64, of partition: TopicPartition) -> Position {
-        let history = owned[partition]
-        return Position(
-            offset: offset, leaderEpoch: history?.leaderEpoch(before: offset) ?? -1, topicID: history?.topicID ?? .zero)
+    /// Gives a position without an epoch the one that this member has read there, if it has.
+    private func addingEpoch(to position: LogPosition, of partition: TopicPartition) -> LogPosition {
+        guard position.leaderEpoch < 0, let history = owned[partition] else { return position }
+        let isSameTopic = position.topicID.isZero || position.topicID == history.topicID
+        return isSameTopic ? history.position(at: position.offset) : position
     }
 
     /// Pending commits fail, also if the member gets the partitions back: another one may have read them meanwhile.
@@ -89,12 +79,12 @@ final class OffsetCommitter {
 
     /// Without offsets it only waits for the earlier commits.
     func commit(
-        _ offsets: Offsets, within timeout: Interval? = nil, by sender: Sender? = nil,
+        _ offsets: LogPositions, within timeout: Interval? = nil, by sender: Sender? = nil,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         let deadline = client.loop.now + (timeout ?? client.configuration.callTimeout)
-        var positions = Positions()
-        for (partition, offset) in offsets { positions[partition] = position(at: offset, of: partition) }
+        var positions = LogPositions()
+        for (partition, position) in offsets { positions[partition] = addingEpoch(to: position, of: partition) }
         queue.append(
             Commit(
                 offsets: positions, losses: losses, deadline: deadline, send: sender ?? client.commitOffsets,
@@ -154,10 +144,9 @@ extension Client {
     package func isMissing(_ topic: String) -> Bool { metadata.topicErrors[topic] == .unknownTopicOrPartition }
 
     fileprivate func commitOffsets(
-        _ offsets: OffsetCommitter.Positions, as member: MemberIdentity, completion: @escaping OffsetCommitter.Responded
+        _ offsets: LogPositions, as member: MemberIdentity, completion: @escaping OffsetCommitter.Responded
     ) {
-        var request = OffsetCommitRequest(
-            offsets.mapValues { GroupOffset(offset: $0.offset, leaderEpoch: $0.leaderEpoch) })
+        var request = OffsetCommitRequest(offsets.mapValues { GroupOffset($0) })
         // With ids (version 10) the coordinator refuses the offsets of a topic whose deletion this client has not seen yet.
         let topicIDs = Dictionary(offsets.map { ($0.key.topic, $0.value.topicID) }) { first, _ in first }
         for index in request.topics.indices {

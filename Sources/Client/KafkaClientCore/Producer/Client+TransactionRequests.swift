@@ -88,7 +88,7 @@ extension Client {
 
     /// One attempt, for an `OffsetCommitter`.
     func commitOffsets(
-        _ offsets: OffsetCommitter.Positions, as member: MemberIdentity, in transaction: ProducerTransactionState,
+        _ offsets: LogPositions, as member: MemberIdentity, in transaction: ProducerTransactionState,
         completion: @escaping OffsetCommitter.Responded
     ) {
         var request = TxnOffsetCommitRequest()

@@ -26,7 +26,7 @@ extension Producer {
 
     /// Adds a member's offsets to the transaction (KIP-447). After an error the transaction can only be aborted.
     public func sendOffsets(
-        _ offsets: [TopicPartition: Int64], of member: GroupConsumer,
+        _ offsets: LogPositions, of member: GroupConsumer,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         guard let current = transaction, current.refusal == nil else {

@@ -12,7 +12,7 @@ final class ConsumerDriver: MemberDriver {
         case group(GroupConsumerConfiguration, pattern: TopicPattern?, commitsAutomatically: Bool)
         /// `ends` is nil for reading without an end.
         case partitions(
-            ConsumerConfiguration, starts: RecordQueue.Offsets, ends: RecordQueue.Offsets?, readsAddedPartitions: Bool)
+            ConsumerConfiguration, starts: LogPositions, ends: RecordQueue.Offsets?, readsAddedPartitions: Bool)
     }
 
     private struct Reading {
@@ -48,6 +48,7 @@ final class ConsumerDriver: MemberDriver {
     private var releases = Deque<(partitions: [CorePartition], done: () -> Void)>()
     private lazy var pool = Shared(BufferPool(limit: 2 * Int(consumer.configuration.maximumBytes)))
     private var stalledCommits = StalledCommits()
+    private var isCheckingEnds = false
     private var wakeUp: ClientTimer?
     private var builder: FetchedChunk.Builder?
     /// The size at which the builder has to end.
@@ -74,7 +75,6 @@ final class ConsumerDriver: MemberDriver {
             queue.withLock { $0.assignment = Set(starts.keys.map(TopicPartition.init)) }
             move(to: starts)
             if readsAddedPartitions { consumer.assignAddedPartitions() }
-            if ends != nil { scheduleCheckOfEnds() }
         }
         client.observeMetadata(for: self) { [weak self] in self?.checkTopics() }
     }
@@ -109,9 +109,9 @@ final class ConsumerDriver: MemberDriver {
         updateWaitLimit()
     }
 
-    func seek(_ offsets: RecordQueue.Offsets) throws(KafkaError) {
-        try requireAssigned(offsets.keys)
-        move(to: offsets)
+    func seek(_ positions: LogPositions) throws(KafkaError) {
+        try requireAssigned(positions.keys)
+        move(to: positions)
     }
 
     /// What was fetched is given up, so that it takes no memory from other partitions.
@@ -120,8 +120,8 @@ final class ConsumerDriver: MemberDriver {
         queue.withLock { $0.discard(paused) }
         for partition in paused {
             partitions[partition]?.isPaused = true
-            if let offset = queue.withLock({ $0.progress[partition]?.position }) {
-                fetch(partition, from: offset)
+            if let position = queue.withLock({ $0.progress[partition]?.position }) {
+                fetch(partition, from: position)
             } else {
                 consumer.pause(partition)
             }
@@ -162,16 +162,24 @@ final class ConsumerDriver: MemberDriver {
         }
     }
 
+    /// The partitions that have not reached the end of `untilEnd`.
+    private var unfinishedPartitions: [CorePartition] {
+        Array(partitions.filter { $0.value.end != nil && !$0.value.isFinished }.keys)
+    }
+
     /// A log that loses its last records, as in an unclean election, may never reach the end that it had.
     ///
     /// A fetch does not show that, since a new leader's high watermark also lags for a moment when nothing is lost. A leader
     /// answers ListOffsets only after that moment (KIP-207).
     private func scheduleCheckOfEnds() {
+        guard !isCheckingEnds, !unfinishedPartitions.isEmpty else { return }
+        isCheckingEnds = true
         _ = client.loop.schedule(after: Self.endCheckInterval) { [weak self] in
             guard let self else { return }
-            let unfinished = partitions.filter { !$0.value.isFinished }.keys
+            let unfinished = unfinishedPartitions
             client.offsets(of: unfinished, at: .latest, isolationLevel: .readUncommitted) { [weak self] result in
                 if case .success(let ends) = result { self?.checkEnds(against: ends) }
+                self?.isCheckingEnds = false
                 self?.scheduleCheckOfEnds()
             }
         }
@@ -196,20 +204,21 @@ final class ConsumerDriver: MemberDriver {
         }
     }
 
-    private func move(to offsets: RecordQueue.Offsets) {
-        queue.withLock { $0.move(to: offsets) }
-        for (partition, offset) in offsets { fetch(partition, from: offset) }
+    private func move(to positions: LogPositions) {
+        queue.withLock { $0.move(to: positions) }
+        for (partition, position) in positions { fetch(partition, from: position) }
         noteCompletion()
     }
 
-    private func fetch(_ partition: CorePartition, from offset: Int64) {
-        partitions[partition]?.fetched = offset
+    private func fetch(_ partition: CorePartition, from position: CoreLogPosition) {
+        partitions[partition]?.fetched = position.offset
         partitions[partition]?.logEnd = nil
         guard let reading = partitions[partition], !reading.isRevoked, !reading.isFinished else {
             return consumer.unassign(partition)
         }
-        consumer.assign(partition, from: .offset(offset))
+        consumer.assign(partition, at: position)
         updatePause(of: partition)
+        if reading.end != nil { scheduleCheckOfEnds() }
     }
 
     private func noteCompletion() {
@@ -223,9 +232,9 @@ final class ConsumerDriver: MemberDriver {
         guard let reading = partitions[partition] else { return }
         guard !isEmpty || reading.fetched != position || reading.logEnd != end else { return }
         partitions[partition]?.logEnd = end
-        let chunk = (builder.take() ?? FetchedChunk.Builder(capacity: 0)).finish(
-            partition, nextOffset: min(position, reading.end ?? .max))
-        if let fetched = reading.fetched, chunk.position(after: 0) < fetched { forgetLog(of: partition) }
+        let next = consumer.position(at: min(position, reading.end ?? .max), of: partition)
+        let chunk = (builder.take() ?? FetchedChunk.Builder(capacity: 0)).finish(partition, at: next)
+        if let fetched = reading.fetched, chunk.position(after: 0).offset < fetched { forgetLog(of: partition) }
         partitions[partition]?.fetched = position
         if !isEmpty {
             reporter.count("kafka_consumer_records_total", ["topic": partition.topic], by: chunk.entries.count)
@@ -304,7 +313,9 @@ extension ConsumerDriver: GroupConsumerDelegate {
         reporter.log(
             .warning, "a consumer's position is not in the log", ["partition": "\(partition)", "error": "\(position)"])
         switch position.reason {
-        case .truncated(let end): fetch(partition, from: queue.withLock { $0.truncate(partition, to: end) })
+        case .truncated(let offset):
+            let end = consumer.position(at: offset, of: partition)
+            fetch(partition, from: queue.withLock { $0.truncate(partition, to: end) })
         case .rewritten, .topicReplaced: forgetLog(of: partition)
         // After retention the fetched records are still good. `finishChunk` notices if the log has become shorter instead.
         case .outOfRange: break

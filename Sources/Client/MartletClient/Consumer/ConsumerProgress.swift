@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletKafkaClientCore
 
 /// Identifies a record that a consumer has handed out.
 struct RecordTicket {
@@ -37,13 +38,13 @@ struct ConsumerProgress {
         set { if let slot = slotsByPartition[partition] { slots[slot] = newValue } }
     }
 
-    /// Begins to read a partition at an offset. The records that were handed out before no longer count.
-    mutating func restart(_ partition: CorePartition, at offset: Int64) {
+    /// Begins to read a partition at a position. The records that were handed out before no longer count.
+    mutating func restart(_ partition: CorePartition, at position: CoreLogPosition) {
         let slot = slotsByPartition[partition] ?? slots.firstIndex { $0 == nil } ?? slots.count
         if slot == slots.count { slots.append(nil) }
         lastGeneration &+= 1
         slotsByPartition[partition] = slot
-        slots[slot] = PartitionProgress(of: partition, generation: lastGeneration, position: offset)
+        slots[slot] = PartitionProgress(of: partition, generation: lastGeneration, position: position)
     }
 
     mutating func remove(_ partition: CorePartition) {
@@ -59,7 +60,7 @@ struct ConsumerProgress {
 
     @inline(__always)
     mutating func handOut(_ range: Range<Int>, of chunk: FetchedChunk, slot: Int) -> ConsumerBatch {
-        let first = slots[slot]?.handOut(count: range.count, nextOffset: chunk.position(after: range.upperBound))
+        let first = slots[slot]?.handOut(count: range.count, nextPosition: chunk.position(after: range.upperBound))
         let ticket = RecordTicket(
             consumer: id, slot: Int32(slot), generation: first?.generation ?? 0, number: first?.number ?? 0)
         return ConsumerBatch(chunk: chunk, range: range, firstTicket: ticket)

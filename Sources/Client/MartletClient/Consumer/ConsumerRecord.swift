@@ -1,5 +1,6 @@
 public import FoundationEssentials
 import MartletBytes
+import MartletKafkaClientCore
 
 /// A record that was read. ``Topic/decode(_:)`` gives its key and value their types.
 ///
@@ -10,7 +11,7 @@ public struct ConsumerRecord: Sendable, CustomStringConvertible {
     var ticket = RecordTicket.none
 
     /// The consumer's position after this record.
-    var nextOffset: Int64 { chunk.position(after: index + 1) }
+    var nextOffset: Int64 { chunk.position(after: index + 1).offset }
     /// Milliseconds since 1970; negative if it has none.
     package var timestampMs: Int64 { chunk.entries[index].timestamp }
 
@@ -18,6 +19,13 @@ public struct ConsumerRecord: Sendable, CustomStringConvertible {
     public var partition: Int { Int(chunk.partition.partition) }
     public var topicPartition: TopicPartition { TopicPartition(chunk.partition) }
     public var offset: Int64 { chunk.entries[index].offset }
+    /// The position from which this record is read again.
+    public var position: LogPosition { LogPosition(chunk.position(after: index)) }
+    /// The position after this record. Commit or store it when the record is processed.
+    public var nextPosition: LogPosition {
+        let leaderEpoch = chunk.entries[index].leaderEpoch
+        return LogPosition(CoreLogPosition(topicID: chunk.end.topicID, offset: offset + 1, leaderEpoch: leaderEpoch))
+    }
     /// The producer's time, or with `message.timestamp.type=LogAppendTime` the broker's; nil if it has none.
     public var timestamp: Date? {
         chunk.entries[index].timestamp < 0 ? nil : Date(milliseconds: chunk.entries[index].timestamp)
@@ -47,13 +55,13 @@ extension ConsumerRecord {
         var builder = FetchedChunk.Builder(capacity: 0)
         Self.lend(key, value) { key, value in
             builder.append(
-                offset: min(offset, .max - 1), timestamp: timestamp?.milliseconds ?? -1, key: key, value: value,
-                headerCount: headers.count)
+                offset: min(offset, .max - 1), leaderEpoch: -1, timestamp: timestamp?.milliseconds ?? -1, key: key,
+                value: value, headerCount: headers.count)
         }
         for header in headers {
             Self.lend(Array(header.key.utf8), header.value) { builder.appendHeader(key: $0, value: $1) }
         }
-        self.init(chunk: builder.finish(TopicPartition(topic, partition).core, nextOffset: .max), index: 0)
+        self.init(chunk: builder.finish(TopicPartition(topic, partition).core, at: .unverified(offset: .max)), index: 0)
     }
 
     /// Makes a record for a unit test as if `record` had been written, and read at this offset.

@@ -12,7 +12,8 @@ final class FetchedChunk: Sendable {
         fileprivate let start: Int
         fileprivate let keyLength: Int32
         fileprivate let valueLength: Int32
-        fileprivate let headerCount: Int
+        fileprivate let headerCount: Int32
+        let leaderEpoch: Int32
 
         var key: Field { Field(start: start, length: keyLength) }
         var value: Field { Field(start: key.end, length: valueLength) }
@@ -44,8 +45,8 @@ final class FetchedChunk: Sendable {
 
         mutating func append(_ record: ConsumedRecord) {
             append(
-                offset: record.offset, timestamp: record.timestamp, key: record.key, value: record.value,
-                headerCount: record.headers.count)
+                offset: record.offset, leaderEpoch: record.leaderEpoch, timestamp: record.timestamp, key: record.key,
+                value: record.value, headerCount: record.headers.count)
             guard !record.headers.isEmpty else { return }
             for header in record.headers { appendHeader(key: header.key, value: header.value) }
         }
@@ -53,13 +54,13 @@ final class FetchedChunk: Sendable {
         /// So many calls of `appendHeader` have to follow.
         @inline(__always)
         mutating func append(
-            offset: Int64, timestamp: Int64, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?,
-            headerCount: Int
+            offset: Int64, leaderEpoch: Int32, timestamp: Int64, key: UnsafeRawBufferPointer?,
+            value: UnsafeRawBufferPointer?, headerCount: Int
         ) {
             entries.append(
                 Entry(
                     offset: offset, timestamp: timestamp, start: bytes.count, keyLength: Int32(key?.count ?? -1),
-                    valueLength: Int32(value?.count ?? -1), headerCount: headerCount))
+                    valueLength: Int32(value?.count ?? -1), headerCount: Int32(headerCount), leaderEpoch: leaderEpoch))
             if let key { bytes.append(contentsOf: key) }
             if let value { bytes.append(contentsOf: value) }
         }
@@ -69,11 +70,11 @@ final class FetchedChunk: Sendable {
             appendWithLength(value)
         }
 
-        /// Leaves out the records from `nextOffset` on.
-        consuming func finish(_ partition: CorePartition, nextOffset: Int64) -> FetchedChunk {
-            while let last = entries.last, last.offset >= nextOffset { entries.removeLast() }
+        /// Leaves out the records from `end` on.
+        consuming func finish(_ partition: CorePartition, at end: CoreLogPosition) -> FetchedChunk {
+            while let last = entries.last, last.offset >= end.offset { entries.removeLast() }
             let size = max(size, bytes.capacity) + 128
-            return FetchedChunk(partition, entries, bytes, pool, nextOffset: nextOffset, size: size)
+            return FetchedChunk(partition, entries, bytes, pool, end: end, size: size)
         }
 
         private mutating func appendWithLength(_ field: UnsafeRawBufferPointer?) {
@@ -87,22 +88,28 @@ final class FetchedChunk: Sendable {
     /// The memory that it takes, roughly.
     let size: Int
     /// Beyond the last record if markers or aborted records follow it.
-    private let nextOffset: Int64
+    let end: CoreLogPosition
     private let bytes: [UInt8]
     private let pool: Shared<BufferPool>?
 
     private init(
         _ partition: CorePartition, _ entries: [Entry], _ bytes: [UInt8], _ pool: Shared<BufferPool>?,
-        nextOffset: Int64, size: Int
+        end: CoreLogPosition, size: Int
     ) {
         (self.partition, self.entries, self.bytes) = (partition, entries, bytes)
-        (self.pool, self.nextOffset, self.size) = (pool, nextOffset, size)
+        self.pool = pool
+        self.end = end
+        self.size = size
     }
 
     deinit { pool?.withLock { [bytes] in $0.recycle(bytes) } }
 
     /// The consumer's position after so many records.
-    func position(after count: Int) -> Int64 { count < entries.count ? entries[count].offset : nextOffset }
+    func position(after count: Int) -> CoreLogPosition {
+        guard count < entries.count else { return end }
+        return CoreLogPosition(
+            topicID: end.topicID, offset: entries[count].offset, leaderEpoch: entries[count].leaderEpoch)
+    }
 
     func copy(of field: Field) -> [UInt8]? { withBytes(of: field) { $0.map(Array.init) } }
 

@@ -93,14 +93,6 @@ extension KafkaConsumer {
         /// One partition's share of that, by default 1 MiB: `max.partition.fetch.bytes`. A larger batch is fetched all the same.
         public var partitionFetchBytes = 1 << 20
 
-        /// Whether committing an offset beyond the position fails, as an aborted transaction does. It is for a reader with a
-        /// buffer of its own, which would otherwise skip records:
-        ///
-        /// 1. It has offsets 10 to 99 in its buffer, and the log is truncated to 10.
-        /// 2. New records get those offsets.
-        /// 3. It finishes the old record 22, and commits 23.
-        package var commitsOnlyReadOffsets = false
-
         public init() {}
 
         func checked() throws(KafkaError) -> ConsumerConfiguration {

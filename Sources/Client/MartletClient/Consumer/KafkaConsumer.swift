@@ -17,8 +17,7 @@ public struct KafkaConsumer: Sendable {
     private let isolation: Isolation
 
     init(on thread: ClientThread, source: ConsumerDriver.Source, configuration: Configuration) {
-        let queue = Shared(
-            RecordQueue(limit: configuration.fetchBytes, commitsOnlyReadOffsets: configuration.commitsOnlyReadOffsets))
+        let queue = Shared(RecordQueue(limit: configuration.fetchBytes))
         self.queue = queue
         driver = DriverHandle(on: thread) { ConsumerDriver($0, source: source, queue: queue) }
         isMember = if case .group = source { true } else { false }
@@ -45,9 +44,9 @@ public struct KafkaConsumer: Sendable {
     /// over by another way of reading.
     public var assignment: [TopicPartition] { queue.withLock { $0.assignment }.sorted() }
 
-    /// The offset of the next record to be handed out; nil if the partition is not assigned, or nothing was fetched yet.
-    public func position(of partition: TopicPartition) -> Int64? {
-        queue.withLock { $0.progress[partition.core]?.position }
+    /// The position of the next record to be handed out; nil if the partition is not assigned, or nothing was fetched yet.
+    public func position(of partition: TopicPartition) -> LogPosition? {
+        queue.withLock { $0.progress[partition.core]?.position }.map { LogPosition($0) }
     }
 
     /// How many offsets lie between ``position(of:)`` and the end of the partition, as the last fetch has seen that.
@@ -65,10 +64,21 @@ public struct KafkaConsumer: Sendable {
     /// - Throws: `invalidState` if the partition is not assigned; the error of looking up the position.
     public func seek(_ partition: TopicPartition, to position: Position) async throws {
         try await driver.perform { driver throws(KafkaError) in try driver.requireAssigned([partition.core]) }
-        let offsets = try await driver.call { [isolation] in
-            $0.client.offsets(of: [partition], at: position, isolation: isolation.core, reply: $1)
+        let positions = try await driver.call { [isolation] in
+            $0.client.positions(of: [partition], at: position, isolation: isolation.core, reply: $1)
         }
-        try await driver.perform { driver throws(KafkaError) in try driver.seek(offsets) }
+        try await driver.perform { driver throws(KafkaError) in try driver.seek(positions) }
+    }
+
+    /// Reads a partition from a position that was stored. It counts as processed, as after any seek.
+    ///
+    /// The next fetch checks the position. If the log was truncated before it, ``ConsumerEvent/offsetReset(_:from:)``
+    /// follows. If the topic was deleted and created again, reading throws `notFound`.
+    ///
+    /// - Throws: `invalidState` if the partition is not assigned; `invalidArgument` for a negative offset.
+    public func seek(_ partition: TopicPartition, to position: LogPosition) async throws {
+        try require(offsets: [position.offset])
+        try await driver.perform { driver throws(KafkaError) in try driver.seek([partition.core: position.core]) }
     }
 
     /// Hands out no records of these partitions until they are resumed, or assigned anew. The member stays in its group.

@@ -1,4 +1,5 @@
 import MartletCollections
+import MartletKafkaClientCore
 
 /// Which records of a partition were handed out, and which of those are processed.
 ///
@@ -16,8 +17,8 @@ struct PartitionProgress {
     let partition: CorePartition
     /// Tells this reading of the partition from those before a seek or a rebalance.
     let generation: Int32
-    /// The offset of the next record to hand out.
-    private(set) var position: Int64
+    /// The position of the next record to hand out.
+    private(set) var position: CoreLogPosition
     /// Where readers have to wait, according to the last fetch. It is nil before the first one.
     var end: Int64?
     /// Whether another member may have the partition already.
@@ -32,21 +33,21 @@ struct PartitionProgress {
     /// The log was truncated to `offset` when `number` records had been handed out.
     private var truncation: (number: Int, offset: Int64)?
 
-    init(of partition: CorePartition, generation: Int32, position: Int64) {
+    init(of partition: CorePartition, generation: Int32, position: CoreLogPosition) {
         self.partition = partition
         self.generation = generation
         self.position = position
-        offsetAfterProcessed = position
+        offsetAfterProcessed = position.offset
     }
 
     var hasUnprocessedRecords: Bool { processedCount < handedOutCount }
 
     /// How many offsets lie between `position` and `end`.
-    var lag: Int64? { end.map { $0 > position ? $0 &- position : 0 } }
+    var lag: Int64? { end.map { $0 > position.offset ? $0 &- position.offset : 0 } }
 
     /// Where the group has to go on if this member stops now.
     var offsetToCommit: Int64 {
-        guard hasUnprocessedRecords else { return position }
+        guard hasUnprocessedRecords else { return position.offset }
         // 1. Offsets 5 to 7 are handed out.
         // 2. The log is truncated to 5, and a new record 5 is handed out.
         // 3. The old three are marked. Committing 8 would skip the new record.
@@ -54,20 +55,21 @@ struct PartitionProgress {
         return min(offsetAfterProcessed, truncation.offset)
     }
 
-    /// The next record has this offset. Markers of transactions, compaction or a truncation lie in between.
-    mutating func move(to offset: Int64) {
-        if offset < position {
+    /// The next record has this position. Markers of transactions, compaction or a truncation lie in between.
+    mutating func move(to next: CoreLogPosition) {
+        let offset = next.offset
+        if offset < position.offset {
             let earlier = truncation.flatMap { processedCount <= $0.number ? $0.offset : nil }
             truncation = (number: handedOutCount, offset: min(offset, earlier ?? .max))
         }
-        position = offset
+        position = next
         if !hasUnprocessedRecords { offsetAfterProcessed = offset }
     }
 
     /// Returns what identifies the first record.
     @inline(__always)
-    mutating func handOut(count: Int, nextOffset: Int64) -> (generation: Int32, number: Int) {
-        position = nextOffset
+    mutating func handOut(count: Int, nextPosition: CoreLogPosition) -> (generation: Int32, number: Int) {
+        position = nextPosition
         handedOutCount += count
         return (generation: generation, number: handedOutCount - count)
     }

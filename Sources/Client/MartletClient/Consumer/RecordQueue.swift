@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletCollections
+import MartletKafkaClientCore
 
 /// What a consumer's tasks and its driver share: the fetched records, the events, and the progress.
 struct RecordQueue {
@@ -46,7 +47,6 @@ struct RecordQueue {
     /// Whether the driver has to wait for `resumeFetching`.
     private(set) var isFull = false
     private let limit: Int
-    private let commitsOnlyReadOffsets: Bool
     private var items = Deque<Item>()
     /// They overtake records.
     private var events = Deque<ConsumerEvent>()
@@ -54,10 +54,7 @@ struct RecordQueue {
     private var isReleasing = false
     private var waiter: Promise<Void>?
 
-    init(limit: Int, commitsOnlyReadOffsets: Bool) {
-        self.limit = limit
-        self.commitsOnlyReadOffsets = commitsOnlyReadOffsets
-    }
+    init(limit: Int) { self.limit = limit }
 
     var hasEnded: Bool { isFinished || (isComplete && isEmpty) }
 
@@ -147,14 +144,22 @@ struct RecordQueue {
         wake()
     }
 
-    /// Checks offsets that are about to be committed. See `KafkaConsumer.Configuration.commitsOnlyReadOffsets`.
-    func check(toCommit offsets: Offsets) -> Result<Offsets, KafkaError> {
-        guard commitsOnlyReadOffsets else { return .success(offsets) }
-        for (partition, offset) in offsets {
-            if let position = progress[partition]?.position, offset <= position { continue }
-            return .failure(KafkaError(.transactionAborted, "\(partition) has lost records before offset \(offset)"))
+    /// Refuses to commit a position beyond the consumer's own, unless it is unverified. A reader with a buffer would
+    /// otherwise skip records, and the position's epoch would not show that:
+    ///
+    /// 1. It has offsets 10 to 99 in its buffer. The broker is restored from a backup that ends at 10.
+    /// 2. New records get those offsets, in the same leader epoch.
+    /// 3. It finishes the old record 22, and commits 23.
+    func check(toCommit positions: LogPositions) -> Result<LogPositions, KafkaError> {
+        for (partition, position) in positions where !position.isUnverified {
+            if let reached = progress[partition]?.position, position.offset <= reached.offset { continue }
+            guard assignment.contains(TopicPartition(partition)) else {
+                return .failure(KafkaError(.partitionsLost, "\(partition) is not this member's"))
+            }
+            let message = "\(partition) has lost records before offset \(position.offset), or was not read up to there"
+            return .failure(KafkaError(.transactionAborted, message))
         }
-        return .success(offsets)
+        return .success(positions)
     }
 
     /// Adds the error of a partition behind its records, unless it has one there.
@@ -188,17 +193,17 @@ struct RecordQueue {
         wake()
     }
 
-    mutating func move(to offsets: Offsets) {
-        discard(Set(offsets.keys))
-        for (partition, offset) in offsets { progress.restart(partition, at: offset) }
+    mutating func move(to positions: LogPositions) {
+        discard(Set(positions.keys))
+        for (partition, position) in positions { progress.restart(partition, at: position) }
     }
 
-    /// Discards what was fetched from a log that was truncated to `end`, and returns the offset to fetch next.
-    mutating func truncate(_ partition: CorePartition, to end: Int64) -> Int64 {
+    /// Discards what was fetched from a log that was truncated to `end`, and returns the position to fetch next.
+    mutating func truncate(_ partition: CorePartition, to end: CoreLogPosition) -> CoreLogPosition {
         discard([partition])
-        let position = min(progress[partition]?.position ?? end, end)
-        progress[partition]?.move(to: position)
-        return position
+        if let position = progress[partition]?.position, position.offset < end.offset { return position }
+        progress[partition]?.move(to: end)
+        return end
     }
 
     private mutating func wake() { waiter.take()?.resolve(.success(())) }

@@ -55,7 +55,8 @@ final class ShareDriver: MemberDriver, ShareConsumerDelegate {
 
     func shareConsumer(_ consumer: ShareConsumer, finished partition: CorePartition) {
         guard let builder = builder.take() else { return }
-        let (chunk, receipts) = (builder.finish(partition, nextOffset: .max), exchange(&receipts, with: []))
+        let chunk = builder.finish(partition, at: .unverified(offset: .max))
+        let receipts = exchange(&self.receipts, with: [])
         queue.withLock {
             for (index, receipt) in receipts.enumerated() {
                 $0.append((ConsumerRecord(chunk: chunk, index: index), receipt))

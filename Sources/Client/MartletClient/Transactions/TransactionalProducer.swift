@@ -14,8 +14,7 @@ public struct TransactionalProducer: Sendable {
     /// The offsets that a transaction commits.
     private struct Input {
         let consumer: KafkaConsumer
-        /// Runs on the client's thread, so no partition can be given up between its checks and the commit's start.
-        let offsets: @Sendable (RecordQueue) -> Result<RecordQueue.Offsets, KafkaError>
+        let positions: PositionsToCommit
     }
 
     private static let retryPause = Duration.milliseconds(100)
@@ -84,10 +83,10 @@ public struct TransactionalProducer: Sendable {
         try prepare(consumer)
         let named = Array(records)
         let consumed = try consumer.queue.withLock { $0.progress.consumption(of: named) }.get().records
-        let input = Input(consumer: consumer) { queue in
+        let input = Input(consumer: consumer) { queue, member in
             queue.progress.consumption(of: consumed).flatMap { now in
                 now.records.count == consumed.count
-                    ? .success(now.offsets)
+                    ? .success(member.positions(at: now.offsets))
                     : .failure(KafkaError(.partitionsLost, "a partition was revoked during the transaction"))
             }
         }
@@ -98,24 +97,25 @@ public struct TransactionalProducer: Sendable {
         return value
     }
 
-    /// A transaction that also commits offsets of your choice.
+    /// A transaction that also commits positions of your choice.
     ///
-    /// Nothing checks which records lie before them. Read ``KafkaConsumer/events`` in the same task, and forget the
-    /// offsets of partitions that are revoked or lost.
+    /// Nothing checks that the records before them are processed. Read ``KafkaConsumer/events`` in the same task, and
+    /// forget the positions of partitions that are revoked or lost.
     ///
     /// - Parameters:
-    ///   - offsets: for each partition, that of the next record to read.
+    ///   - positions: for each partition, that of the next record to read, as for ``KafkaConsumer/commit(_:)``.
     ///   - consumer: a member of a group, of the same client, without automatic commits.
     ///   - body: gets a producer that is valid until it returns.
     /// - Throws: `partitionsLost` unless all partitions are the member's, or as ``withTransaction(_:)``.
     @discardableResult
     public func withTransaction<Value>(
-        committing offsets: [TopicPartition: Int64], for consumer: KafkaConsumer,
+        committing positions: [TopicPartition: LogPosition], for consumer: KafkaConsumer,
         _ body: (KafkaProducer) async throws -> Value
     ) async throws -> Value {
         try prepare(consumer)
-        let checked = try consumer.checked(explicit: offsets)
-        return try await run(input: Input(consumer: consumer) { $0.check(toCommit: checked) }, body)
+        let checked = try consumer.checked(explicit: positions)
+        let input = Input(consumer: consumer) { queue, _ in queue.check(toCommit: checked) }
+        return try await run(input: input, body)
     }
 
     /// Repeats a transaction while it is aborted for a passing reason.
@@ -183,13 +183,14 @@ public struct TransactionalProducer: Sendable {
 
     private func sendOffsets(of input: Input) async throws {
         try await producer.driver.call(with: input.consumer.driver) { producer, consumer, reply in
+            guard let member = consumer.group else { return reply.resolve(.success(())) }
             let result = input.consumer.queue.withLock { queue in
-                queue.failure.map(Result.failure) ?? input.offsets(queue)
+                queue.failure.map(Result.failure) ?? input.positions(queue, member)
             }
-            guard case .success(let offsets) = result, !offsets.isEmpty, let group = consumer.group else {
+            guard case .success(let positions) = result, !positions.isEmpty else {
                 return reply.resolve(result.map { _ in })
             }
-            producer.producer.sendOffsets(offsets, of: group) { reply($0) }
+            producer.producer.sendOffsets(positions, of: member) { reply($0) }
         }
     }
 

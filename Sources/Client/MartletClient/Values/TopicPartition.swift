@@ -23,7 +23,7 @@ public struct TopicPartition: Hashable, Comparable, Sendable, CustomStringConver
 
 package typealias CorePartition = MartletBytes.TopicPartition
 
-/// A place in a partition.
+/// A place in a partition that is looked up in its present log. To come back to a record later, store a ``LogPosition``.
 public enum Position: Hashable, Sendable {
     /// The oldest record that is still there.
     case earliest

@@ -270,7 +270,7 @@ final class PartitionStore {
         let slot = slots[CacheKey(bytes: key)] ?? add(Slot(key: key, saved: nil, mayBeInDatabase: true))
         setCurrent(entry, of: slot)
         commit(slot)
-        checkpoint.lastRecord = ChangelogPosition(offset: record.offset, timestamp: record.timestampMs)
+        checkpoint.lastRecord = ChangelogPosition(of: record)
     }
 
     /// - Parameter time: when the changelog had the end that was reached.

@@ -9,9 +9,15 @@ struct Entry {
 }
 
 /// A record of a changelog. The timestamp tells it from one that has got the same offset after the log lost records.
+///
+/// It is no `LogPosition`, because the response to a produce has no leader epoch.
 struct ChangelogPosition: Equatable {
     let offset: Int64
     let timestamp: Int64
+}
+
+extension ChangelogPosition {
+    init(of record: ConsumerRecord) { self.init(offset: record.offset, timestamp: record.timestampMs) }
 }
 
 /// The part of a changelog that a store's rows reflect.

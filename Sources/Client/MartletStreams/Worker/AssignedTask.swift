@@ -17,7 +17,7 @@ final class AssignedTask {
     let task: StreamTask
     private(set) var state = State.waiting
     /// Where each input has to be read again if a transaction is aborted. An input is missing before its first fetch.
-    var committedOffsets: [TopicPartition: Int64] = [:]
+    var committedPositions: [TopicPartition: LogPosition] = [:]
     /// Whether it waits for its turn in the session.
     var isPending = false
     /// The inputs that are not fetched for now. The client's thread reads this.
@@ -111,7 +111,7 @@ final class AssignedTask {
             consumer in
             if let last {
                 let first = try await consumer.records.next()
-                guard first?.offset == last.offset, first?.timestampMs == last.timestamp else { return nil }
+                guard let first, ChangelogPosition(of: first) == last else { return nil }
             }
             var count = 0
             for try await event in consumer.events {

@@ -8,19 +8,19 @@ enum Committer {
     case plain(KafkaProducer)
 
     /// Returns the last record of each changelog's partition that has got records.
-    func commit(_ tasks: [StreamTask], offsets: [TopicPartition: Int64], of consumer: KafkaConsumer) async throws
+    func commit(_ tasks: [StreamTask], inputs: [TopicPartition: LogPosition], of consumer: KafkaConsumer) async throws
         -> [TopicPartition: ChangelogPosition]
     {
         switch self {
         case .transactional(let producer):
-            return try await producer.withTransaction(committing: offsets, for: consumer) { transaction in
+            return try await producer.withTransaction(committing: inputs, for: consumer) { transaction in
                 try await enqueueOutputs(of: tasks, with: transaction)
                 return try await writeChangelogs(of: tasks.flatMap(\.stores), with: transaction)
             }
         case .plain(let producer):
             try await enqueueOutputs(of: tasks, with: producer)
             try await producer.flush()
-            try await consumer.commit(offsets)
+            try await consumer.commit(inputs)
             return [:]
         }
     }

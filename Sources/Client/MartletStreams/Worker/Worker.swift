@@ -89,7 +89,6 @@ actor Worker: StateSource {
         reading.start = .earliest
         reading.isolation = .readCommitted
         reading.commitsAutomatically = false
-        reading.commitsOnlyReadOffsets = true
         return reading
     }
 

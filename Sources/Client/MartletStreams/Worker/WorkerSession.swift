@@ -14,7 +14,7 @@ final class WorkerSession {
     /// A task with something to commit.
     private struct Change {
         let assigned: AssignedTask
-        let offsets: [TopicPartition: Int64]
+        let positions: [TopicPartition: LogPosition]
     }
 
     private static let maximumRestorations = 4
@@ -193,7 +193,8 @@ final class WorkerSession {
     private func add(_ batch: ConsumerBatch, to assigned: AssignedTask) throws {
         let partition = batch.topicPartition
         guard let index = assigned.task.inputs.firstIndex(where: { $0.partition == partition }) else { return }
-        let expected = assigned.task.inputs[index].lastOffset.map { $0 + 1 } ?? assigned.committedOffsets[partition]
+        let expected =
+            assigned.task.inputs[index].lastOffset.map { $0 + 1 } ?? assigned.committedPositions[partition]?.offset
         if let expected, batch[0].offset < expected { throw Self.lossOfRecords(in: partition) }
         let size = batch.size / batch.count + 1
         for record in batch { assigned.task.inputs[index].append(record, size: size) }
@@ -205,13 +206,13 @@ final class WorkerSession {
         KafkaError(.transactionAborted, "\(partition) has lost records that were fetched")
     }
 
-    /// The offset of each input's first unprocessed record. An input is missing before its first fetch.
-    private func positions(of task: StreamTask) -> [TopicPartition: Int64] {
-        var offsets: [TopicPartition: Int64] = [:]
+    /// The position of each input's first unprocessed record. An input is missing before its first fetch.
+    private func positions(of task: StreamTask) -> [TopicPartition: LogPosition] {
+        var positions: [TopicPartition: LogPosition] = [:]
         for input in task.inputs {
-            offsets[input.partition] = input.first?.offset ?? consumer.position(of: input.partition)
+            positions[input.partition] = input.first?.position ?? consumer.position(of: input.partition)
         }
-        return offsets
+        return positions
     }
 
     private func schedule(_ assigned: AssignedTask) {
@@ -239,11 +240,11 @@ final class WorkerSession {
 
     private func process(_ assigned: AssignedTask, limit: Int) async throws -> Bool {
         let task = assigned.task
-        if assigned.committedOffsets.count < task.inputs.count {
-            assigned.committedOffsets.merge(positions(of: task)) { known, _ in known }
+        if assigned.committedPositions.count < task.inputs.count {
+            assigned.committedPositions.merge(positions(of: task)) { known, _ in known }
         }
         // Only offsets in a transaction fence a former owner. So not even a timer may fire before all are known.
-        guard assigned.isRunning, assigned.committedOffsets.count == task.inputs.count else { return true }
+        guard assigned.isRunning, assigned.committedPositions.count == task.inputs.count else { return true }
         for index in task.inputs.indices {
             task.inputs[index].isCaughtUp = consumer.lag(of: task.inputs[index].partition) == 0
         }
@@ -256,9 +257,10 @@ final class WorkerSession {
         var changed: [Change] = []
         for assigned in runningTasks {
             // An input has no position while its offset is being reset.
-            let offsets = assigned.committedOffsets.merging(positions(of: assigned.task)) { _, position in position }
-            if assigned.task.uncommittedBytes > 0 || offsets != assigned.committedOffsets {
-                changed.append(Change(assigned: assigned, offsets: offsets))
+            let reached = assigned.committedPositions.merging(positions(of: assigned.task)) { _, position in position }
+            let hasMoved = reached.mapValues(\.offset) != assigned.committedPositions.mapValues(\.offset)
+            if assigned.task.uncommittedBytes > 0 || hasMoved {
+                changed.append(Change(assigned: assigned, positions: reached))
             }
         }
         if !changed.isEmpty { try await commit(changed) }
@@ -270,13 +272,13 @@ final class WorkerSession {
     /// If the transaction is aborted, the tasks go on from their last commit.
     private func commit(_ changes: [Change]) async throws {
         let start = currentTimeMs()
-        let offsets = Dictionary(uniqueKeysWithValues: changes.flatMap(\.offsets))
+        let inputs = Dictionary(uniqueKeysWithValues: changes.flatMap(\.positions))
         let lastRecords: [TopicPartition: ChangelogPosition]
         do {
             let size = uncommittedBytes
             let began = ContinuousClock.now
             defer { commitLimit.adjust(afterCommitOf: size, duration: .now - began) }
-            lastRecords = try await committer.commit(changes.map(\.assigned.task), offsets: offsets, of: consumer)
+            lastRecords = try await committer.commit(changes.map(\.assigned.task), inputs: inputs, of: consumer)
         } catch let error as KafkaError where error.isRetriable {
             client.reporter.log(.warning, "a commit has failed, so its records are read again", ["error": "\(error)"])
             for change in changes {
@@ -286,7 +288,7 @@ final class WorkerSession {
         }
         for change in changes {
             let task = change.assigned.task
-            change.assigned.committedOffsets = change.offsets
+            change.assigned.committedPositions = change.positions
             report(task)
             task.clearOutputs()
             for store in task.stores { store.didCommit(lastRecord: lastRecords[store.partition], startedAt: start) }
@@ -295,14 +297,14 @@ final class WorkerSession {
 
     /// Forgets a task's uncommitted work, and has these of its inputs read again.
     private func rewind(_ partitions: [TopicPartition], of assigned: AssignedTask) async throws {
-        let offsets = assigned.committedOffsets.merging(positions(of: assigned.task)) { committed, _ in committed }
+        let starts = assigned.committedPositions.merging(positions(of: assigned.task)) { committed, _ in committed }
         assigned.task.rollBack()
         for partition in partitions {
-            guard let offset = offsets[partition] else { continue }
-            guard let position = consumer.position(of: partition), offset <= position else {
+            guard let start = starts[partition] else { continue }
+            guard let position = consumer.position(of: partition), start.offset <= position.offset else {
                 throw Self.lossOfRecords(in: partition)
             }
-            try await consumer.seek(partition, to: .offset(offset))
+            try await consumer.seek(partition, to: start)
         }
     }
 
@@ -341,10 +343,11 @@ final class WorkerSession {
     /// Deletes the committed records of the repartition topics. After a failure the next save does it.
     private func deleteRepartitionedRecords() async {
         let topics = Set(plan.sources.filter { $0.upstream != nil }.map(\.topic))
-        let offsets = tasks.values.flatMap(\.committedOffsets).filter { topics.contains($0.key.topic) }
+        let committed = tasks.values.flatMap(\.committedPositions).filter { topics.contains($0.key.topic) }
+        let offsets = Dictionary(uniqueKeysWithValues: committed).mapValues(\.offset)
         guard !offsets.isEmpty else { return }
         do {
-            try await client.admin.deleteRecords(before: Dictionary(uniqueKeysWithValues: offsets))
+            try await client.admin.deleteRecords(before: offsets)
         } catch {
             client.reporter.log(
                 .warning, "processed records of repartition topics were not deleted", ["error": "\(error)"])

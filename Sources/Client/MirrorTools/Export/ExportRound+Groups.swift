@@ -40,7 +40,8 @@ extension ExportRound {
         for (partition, committed) in offsets {
             guard let exported = exporter.exports[partition], let start = starts[partition] else { continue }
             if let offset = exported.table.translate(committed.offset) {
-                translated[exported.name] = GroupOffset(offset: max(offset, start), metadata: committed.metadata)
+                let position = LogPosition.unverified(offset: max(offset, start))
+                translated[exported.name] = GroupOffset(position, metadata: committed.metadata)
             } else {
                 export.note("the offset of group \(group) in \(partition) is not mirrored: it is older than the table")
             }
@@ -69,7 +70,7 @@ extension ExportRound {
             case .success(let due) where due.isEmpty || exporter.isClosed: next(.success(()))
             case .success(let due):
                 // A coordinator refuses offsets from outside while the group has a member.
-                export.target.admin.groups.setOffsets(of: group, to: due) { [self] result in
+                setOffsets(of: group, to: due) { [self] result in
                     var failure: ClientError?
                     for (partition, offset) in due {
                         switch result.flatMap({ $0[partition] ?? .success(()) }) {
@@ -83,6 +84,20 @@ extension ExportRound {
                 }
             }
         }
+    }
+
+    /// Commits translated offsets with the leader epochs that they have at the target.
+    private func setOffsets(
+        of group: String, to offsets: Offsets,
+        completion: @escaping AdminCompletion<[TopicPartition: Result<Void, ClientError>]>
+    ) {
+        let target = export.target
+        let found = orFail(completion) { (positions: LogPositions) in
+            var verified = offsets
+            for (partition, position) in positions { verified[partition]?.position = position }
+            target.admin.groups.setOffsets(of: group, to: verified, completion: completion)
+        }
+        target.positions(at: offsets.mapValues(\.offset), completion: found)
     }
 
     private func noteRefusal(of group: String, _ error: ClientError) {

@@ -14,7 +14,7 @@ final class JournalReading {
     ) {
         client.bounds(of: [TopicPartition(topic: topic, partition: 0)]) { [weak self] result in
             guard case .success(let bounds) = result else { return completion(result.map { _ in [:] }) }
-            self?.reader = RangeReader(bounds, client: client) { [weak self] record, _ in
+            self?.reader = RangeReader(bounds.mapValues(LogRange.unverified), client: client) { [weak self] record, _ in
                 let key = record.key.map { String(decoding: $0, as: UTF8.self) }
                 self?.journal.apply((key ?? "", record.value.map(Array.init)))
                 return true

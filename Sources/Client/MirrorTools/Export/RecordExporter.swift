@@ -79,9 +79,11 @@ final class RecordExporter: ConsumerDelegate {
     func read(_ partition: TopicPartition, from offset: Int64) {
         exports[partition]?.isOutOfRange = false
         note(offset, of: partition)
-        var leaderEpoch: Int32 = -1
-        if let table = exports[partition]?.table, table.position == offset { leaderEpoch = table.leaderEpoch }
-        consumer.assign(partition, from: .offset(offset), leaderEpoch: leaderEpoch)
+        if let stored = exports[partition]?.table.sourcePosition, stored.offset == offset {
+            consumer.assign(partition, at: stored)
+        } else {
+            consumer.assign(partition, from: .offset(offset))
+        }
     }
 
     /// The source's log starts at this offset now.
@@ -167,7 +169,7 @@ final class RecordExporter: ConsumerDelegate {
             if let id = export.source.metadata.topics[partition.topic]?.id, !id.mayBe(exported.table.sourceId) {
                 return export.handle(.madeAnew(partition.topic, exported: exported.name.topic))
             }
-            exported.table.leaderEpoch = consumer.leaderEpoch(before: exported.read.position, of: partition)
+            exported.table.leaderEpoch = consumer.position(at: exported.read.position, of: partition).leaderEpoch
             parts[partition] = exported
             exports[partition]?.waiting = []
         }
@@ -197,6 +199,11 @@ final class RecordExporter: ConsumerDelegate {
         export.committed(bytes: bytes)
         schedule()
     }
+}
+
+extension OffsetTable {
+    /// Where the export continues in the source.
+    var sourcePosition: LogPosition { LogPosition(topicID: sourceId, offset: position, leaderEpoch: leaderEpoch) }
 }
 
 extension UUID {

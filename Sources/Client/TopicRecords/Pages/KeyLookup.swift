@@ -63,7 +63,7 @@ package struct KeyLookup {
                 guard let failure = filter.failure else { return onSuccess(page.records.first) }
                 completion(.failure(failure))
             }
-            PageReader(client: client, isolationLevel: .readCommitted, filter: filter)
+            PageReader(of: nil, client: client, isolationLevel: .readCommitted, filter: filter)
                 .read(RecordMerge(ranges, .newest, limit: 1), copy: { ($0.timestamp, copy($0, $1)) }, completion: read)
         }
         let expected = ranges.keys.first.flatMap { filter.keyPartition(of: $0.topic, client) }

@@ -10,16 +10,16 @@ package struct PageReader {
     private let client: Client
     private let isolationLevel: IsolationLevel
     private let filter: RecordFilter?
-    private let leaderEpochs: LeaderEpochs
+    private let selection: RecordSelection?
 
-    /// - Parameter leaderEpochs: those of the `RecordSelection` that is read.
+    /// - Parameter selection: the one whose offsets are read. Nil leaves them unverified, for offsets that were just looked up.
     package init(
-        client: Client, isolationLevel: IsolationLevel, filter: RecordFilter? = nil, leaderEpochs: LeaderEpochs = [:]
+        of selection: RecordSelection?, client: Client, isolationLevel: IsolationLevel, filter: RecordFilter? = nil
     ) {
         self.client = client
         self.isolationLevel = isolationLevel
         self.filter = filter
-        self.leaderEpochs = leaderEpochs
+        self.selection = selection
     }
 
     /// Fails if nothing can be read for the client's `callTimeout`.
@@ -64,9 +64,8 @@ package struct PageReader {
     ) {
         var timer: ClientTimer?
         let fetchBytes = RangeReader.fetchBytes(for: ranges)
-        let reader = RangeReader(
-            ranges, leaderEpochs: leaderEpochs, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes
-        ) {
+        let logRanges = selection?.logRanges(ranges) ?? ranges.mapValues(LogRange.unverified)
+        let reader = RangeReader(logRanges, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes) {
             visit($0, $1)
             return true
         } completion: { result in

@@ -54,7 +54,7 @@ final class OriginalReader {
         let topicID = cluster.topics[first.source.topic]?.id ?? .zero
         let timer = client.loop.schedule(after: client.configuration.callTimeout) { [self] in reader?.stop() }
         reader = RangeReader(
-            [first.source: offsets], client: client, isolationLevel: .readUncommitted, fetchBytes: 64 << 10
+            [first.source: .unverified(offsets)], client: client, isolationLevel: .readUncommitted, fetchBytes: 64 << 10
         ) { [self] record, _ in
             for index in indices[record.offset] ?? [] { letters[index].adopt(original: record, topicID: topicID) }
             return true

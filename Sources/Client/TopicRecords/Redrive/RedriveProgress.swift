@@ -100,7 +100,8 @@ struct RedriveProgress {
         let offset = finished.ranges.first { $0.contains(logStartOffset) }?.upperBound ?? logStartOffset
         let runs = OffsetRuns.encode(Array(finished.ranges))
         let fields = [Self.version, "\(offset)", SeenSpan.encode(spans), runs, topicID.description]
-        return GroupOffset(offset: offset, metadata: fields.joined(separator: ";"))
+        // The spans verify the offset.
+        return GroupOffset(.unverified(offset: offset), metadata: fields.joined(separator: ";"))
     }
 
     /// What to store before these letters are sent. It says that they are not sent, and is padded to the size of what will say

@@ -114,7 +114,7 @@ package final class NewestFirstSearch<Copy> {
             guard !lacksRoom else { return loadMatches(count: max(count / 2, 1)) }
             finish(delivering: copies.compactMap(\.self), of: count)
         }
-        let reader = PageReader(client: client, isolationLevel: isolationLevel, leaderEpochs: selection.leaderEpochs)
+        let reader = PageReader(of: selection, client: client, isolationLevel: isolationLevel)
         let copyIfThereIsRoom = { (record: ConsumedRecord, partition: TopicPartition) -> Copy? in
             let copied = lacksRoom ? nil : copy(record, partition)
             lacksRoom = copied == nil

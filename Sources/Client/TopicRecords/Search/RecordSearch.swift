@@ -51,7 +51,7 @@ package final class RecordSearch {
         let preferred = coverage.rest.ranges.filter { $0.key == first }
         let ranges = preferred.isEmpty ? coverage.rest.ranges : preferred
         reader = RangeReader(
-            ranges, leaderEpochs: coverage.rest.leaderEpochs, client: client, isolationLevel: isolationLevel
+            coverage.rest.logRanges(ranges), client: client, isolationLevel: isolationLevel
         ) { [self] in
             visit($0, $1, accept)
         } completion: { [self] result in

@@ -10,7 +10,7 @@ package struct RecordSelection: Equatable, Sendable {
     package let topicID: UUID
     package var ranges: OffsetRanges
     /// Show whether a log was truncated after the ranges were found.
-    package var leaderEpochs = LeaderEpochs()
+    package var leaderEpochs: [TopicPartition: Int32] = [:]
     /// Partitions that are left out, because they have no leader.
     package let unavailable: [Int32]
     /// Offsets that are left out because of an open transaction, from its first record to the high watermark.
@@ -25,6 +25,23 @@ package struct RecordSelection: Equatable, Sendable {
     /// Takes the epochs of the present leaders, which have just been asked for the ranges.
     package mutating func setLeaderEpochs(from metadata: ClusterMetadata) {
         for partition in ranges.keys { leaderEpochs[partition] = metadata.partition(partition)?.leaderEpoch }
+    }
+
+    /// Parts of the selection, for a reader that fails if their logs were truncated or replaced since they were selected.
+    package func logRanges(_ parts: OffsetRanges) -> [TopicPartition: LogRange] {
+        var logRanges: [TopicPartition: LogRange] = [:]
+        for (partition, part) in parts {
+            let start = LogPosition(
+                topicID: topicID, offset: part.lowerBound, leaderEpoch: leaderEpochs[partition] ?? -1)
+            logRanges[partition] = LogRange(from: start, until: part.upperBound)
+        }
+        return logRanges
+    }
+
+    /// Leaves only what a reader of the whole selection has not read yet.
+    package mutating func advance(to reader: RangeReader) {
+        ranges = reader.rest
+        leaderEpochs = reader.positions.mapValues(\.leaderEpoch)
     }
 
     /// The number of offsets.

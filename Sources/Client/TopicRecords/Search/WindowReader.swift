@@ -38,7 +38,7 @@ final class WindowReader {
         self.longestTick = longestTick
         windows = ranges.mapValues(BackwardScan.Window.init)
         reader = RangeReader(
-            ranges, leaderEpochs: selection.leaderEpochs, client: client, isolationLevel: isolationLevel,
+            selection.logRanges(ranges), client: client, isolationLevel: isolationLevel,
             fetchBytes: RangeReader.fetchBytes(for: ranges),
             visit: { [self] record, partition in visit(record, in: partition) },
             completion: { [self] result in

@@ -263,7 +263,8 @@ final class OffsetCommitterTests {
             member: ClassicMember(client: test.client, configuration: .init(group: "g", topics: ["t"])))
         committer.add(t0, history: ReadHistory(), committed: nil)
         for offset: Int64 in [5, 9] {
-            committer.commit([t0: offset], by: { self.requests.append(($0[self.t0]?.offset, $2)) }) {
+            committer.commit([t0: .unverified(offset: offset)], by: { self.requests.append(($0[self.t0]?.offset, $2)) })
+            {
                 if case .failure(let error) = $0 { self.errors.append(error.code) } else { self.errors.append(nil) }
             }
         }

@@ -183,7 +183,8 @@ import Testing
                     }
                     let used = TopicPartition(topic: topic, partition: partitions["abc"] ?? 0)
                     session.client.listOffsets([used: .timestamp(4_000)]) { early in
-                        #expect((try? early[used]?.get()) == ListedOffset(offset: 0, timestamp: 5_000))
+                        let found = try? early[used]?.get()
+                        #expect(found?.offset == 0 && found?.timestamp == 5_000)
                         session.client.listOffsets([used: .timestamp(6_000)]) { late in
                             #expect(((try? late[used]?.get())?.offset ?? 0) > 0)
                             session.end()

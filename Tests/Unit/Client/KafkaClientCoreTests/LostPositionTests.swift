@@ -30,24 +30,17 @@ private final class Scene: ConsumerDelegate {
     }
 
     func append(_ letters: String, to partition: TopicPartition = t0) {
-        for letter in letters.utf8 {
-            var builder = BatchBuilder(BatchBuilder.Options())
-            _ = builder.append(timestamp: Int64(letter), key: nil, value: [letter])
-            test.broker.append(builder.finish().all.bytes, to: partition)
-        }
+        test.broker.append(letters: letters, to: partition)
     }
 
     func restart(inEpoch epoch: Int32, keeping count: Int, appending letters: String) {
-        for link in test.broker.links { link.drop("restart") }
-        test.broker.leaders[t0] = (node: 1, epoch: epoch)
-        test.broker.logs[t0]?.batches.removeSubrange(count...)
-        test.broker.logs[t0]?.endOffset = Int64(count)
+        test.broker.restart(t0, inEpoch: epoch, keeping: count)
         append(letters)
     }
 
     /// What arrives within half a minute of the scripted clock.
-    func read(from start: StartPosition? = nil, leaderEpoch: Int32 = -1) -> String {
-        if let start { consumer.assign(t0, from: start, leaderEpoch: leaderEpoch) }
+    func read(from start: StartPosition? = nil) -> String {
+        if let start { consumer.assign(t0, from: start) }
         letters = ""
         test.loop.run(limit: .seconds(30))
         return letters
@@ -107,7 +100,8 @@ struct LostPositionTests {
     @Test func aStoredEpochShowsATruncationUntilThePartitionIsAssignedAgain() {
         let scene = Scene(goesOn: false)
         scene.restart(inEpoch: 2, keeping: 2, appending: "wxyz")
-        #expect(scene.read(from: .offset(4), leaderEpoch: 1) == "")
+        scene.consumer.assign(t0, at: LogPosition(topicID: .zero, offset: 4, leaderEpoch: 1))
+        #expect(scene.read() == "")
         #expect(scene.failures.first == .logTruncated)
         #expect(scene.read(from: .offset(4)) == "yz")
     }
@@ -127,6 +121,27 @@ struct LostPositionTests {
         scene.test.broker.logs[t0]?.batches.remove(at: 6)
         #expect(scene.read() == "h")
         #expect(scene.losses.isEmpty && scene.failures.isEmpty)
+    }
+
+    @Test func aStartGetsNoLaterEpochThanItsRecord() {
+        let scene = Scene()
+        scene.restart(inEpoch: 2, keeping: 4, appending: "")
+        #expect(scene.read(from: .offset(2)) == "cd")
+        #expect(scene.consumer.position(at: 2, of: t0).leaderEpoch == 1)
+    }
+
+    @Test func aLookupFindsTheEpochOfTheRecordAtAnOffset() {
+        let scene = Scene()
+        scene.restart(inEpoch: 2, keeping: 4, appending: "e")
+        scene.restart(inEpoch: 700, keeping: 5, appending: "fg")
+        scene.restart(inEpoch: 1_000, keeping: 7, appending: "")
+        scene.test.broker.logs[t0]?.batches.removeFirst(2)
+        var epochs: [Int32?] = []
+        for offset in Int64(2)...8 {
+            scene.test.client.positions(at: [t0: offset]) { epochs.append(try? $0.get()[t0]?.leaderEpoch) }
+            scene.test.loop.run(limit: .seconds(1))
+        }
+        #expect(epochs == [1, 1, 2, 700, 700, 1_000, -1])
     }
 
     @Test func anAddedPartitionIsReadFromItsStart() throws {

@@ -37,15 +37,19 @@ struct AdministeringTests {
         try await Fixture.run { test in
             let admin = test.client.admin
             try await test.write("a", "b", "c")
-            #expect(try await admin.offsets(of: [test[0], test[0]], at: .latest) == [test[0]: 3])
-            try await admin.setOffsets(ofGroup: test.name, to: [test[0]: 1])
+            #expect(try await admin.positions(of: [test[0], test[0]], at: .latest).mapValues(\.offset) == [test[0]: 3])
+            let second = try await admin.positions(of: [test[0]], at: .offset(1))
+            #expect(second[test[0]]?.leaderEpoch == 0)
+            try await admin.setPositions(ofGroup: test.name, to: second)
             try await test.member(isManual: true) { consumer in
                 #expect(try await consumer.take(1) == ["b"])
                 let group = try await admin.describeGroup(test.name)
                 #expect(
                     group.lag == 2 && group.members.map(\.assignment) == [[test[0]]]
                         && group.partitions[test[0]]?.lagTime != nil)
-                await expectError(.rejected) { try await admin.setOffsets(ofGroup: test.name, to: [test[0]: 0]) }
+                await expectError(.rejected) {
+                    try await admin.setPositions(ofGroup: test.name, to: [test[0]: .unverified(offset: 0)])
+                }
                 await expectError(.rejected) { try await admin.deleteGroup(test.name) }
             }
             #expect(try await admin.groups().contains(test.name))

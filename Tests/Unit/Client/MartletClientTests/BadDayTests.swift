@@ -85,7 +85,7 @@ struct BadDayTests {
                 try FileManager.default.removeItem(atPath: broker.directory)
                 try FileManager.default.moveItem(atPath: backup, toPath: broker.directory)
                 try broker.start()
-                try await eventually { consumer.position(of: test[0]) == 0 }
+                try await eventually { consumer.position(of: test[0])?.offset == 0 }
                 try await test.write("new")
                 #expect(try await consumer.take(1) == ["new"])
             }
@@ -93,17 +93,17 @@ struct BadDayTests {
     }
 
     @Test func aReaderWithItsOwnBufferCommitsNoOffsetBeyondItsPosition() async throws {
-        try await FaultyProxy.run(configure: { $0.consumer.commitsOnlyReadOffsets = true }) { test, _ in
+        try await FaultyProxy.run { test, _ in
             try await test.write("a", "b")
             try await test.member(isManual: true) { consumer in
-                _ = try await consumer.take(2)
+                let positions = try await consumer.read(2).map(\.nextPosition)
                 try await consumer.seek(test[0], to: .offset(1))
-                await expectError(.transactionAborted) { try await consumer.commit([test[0]: 2]) }
+                await expectError(.transactionAborted) { try await consumer.commit([test[0]: positions[1]]) }
                 try await test.client.withTransactionalProducer(id: test.name) { producer in
                     await expectError(.transactionAborted) {
-                        try await producer.withTransaction(committing: [test[0]: 2], for: consumer) { _ in }
+                        try await producer.withTransaction(committing: [test[0]: positions[1]], for: consumer) { _ in }
                     }
-                    try await producer.withTransaction(committing: [test[0]: 1], for: consumer) { _ in }
+                    try await producer.withTransaction(committing: [test[0]: positions[0]], for: consumer) { _ in }
                 }
             }
             #expect(try await test.committed() == 1)

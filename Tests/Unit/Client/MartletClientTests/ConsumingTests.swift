@@ -12,7 +12,7 @@ struct ConsumingTests {
                 #expect(try await consumer.take(1) == ["a"])
                 try await consumer.pause([test[0]])
                 try await test.write("other", in: 1)
-                #expect(try await consumer.take(1) == ["other"] && consumer.position(of: test[0]) == 1)
+                #expect(try await consumer.take(1) == ["other"] && consumer.position(of: test[0])?.offset == 1)
                 try await consumer.resume([test[0]])
                 #expect(try await consumer.take(1) == ["b"])
                 for (position, value) in [(Position.earliest, "a"), (.offset(2), "c"), (.timestamp(.distantPast), "a")]
@@ -177,8 +177,8 @@ struct ConsumingTests {
             }
             try await test.member(groupProtocol, isManual: true) { consumer in
                 #expect(try await consumer.take(1) == ["d"])
-                try await consumer.commit([test[0]: 1])
-                await expectError(.partitionsLost) { try await consumer.commit([test[1]: 1]) }
+                try await consumer.commit([test[0]: .unverified(offset: 1)])
+                await expectError(.partitionsLost) { try await consumer.commit([test[1]: .unverified(offset: 1)]) }
             }
             #expect(try await test.committed() == 1)
         }
@@ -259,7 +259,7 @@ struct ConsumingTests {
                 for (marked, expected) in [([2, 4], 0), ([0], 1), ([3, 1, 1], 5)] {
                     for index in marked { consumer.markProcessed(records[index]) }
                     try await consumer.commit()
-                    #expect(try await consumer.committedOffsets() == [test[0]: Int64(expected)])
+                    #expect(try await consumer.committedPositions().mapValues(\.offset) == [test[0]: Int64(expected)])
                 }
                 consumer.markProcessed(through: records[6])
                 try await consumer.commit()
@@ -315,7 +315,7 @@ struct ConsumingTests {
                         // Each of these takes a fetch of its own, which would bring more of the stuck partition too.
                         try await test.write("0", in: 1)
                         for await _ in gate {}
-                        #expect(consumer.position(of: test[0]) ?? .max < 20)
+                        #expect(consumer.position(of: test[0])?.offset ?? .max < 20)
                     }
                     for try await record in records {
                         consumer.markProcessed(record)
@@ -346,7 +346,7 @@ struct ConsumingTests {
                 try await eventually { startedCount.value == 2 }
                 try await test.member(groupProtocol) { second in
                     #expect(try await second.nextChange() == "assigned 1")
-                    let committed = try await second.committedOffsets()
+                    let committed = try await second.committedPositions().mapValues(\.offset)
                     #expect(Array(committed.values) == [1])
                 }
                 first.finish()

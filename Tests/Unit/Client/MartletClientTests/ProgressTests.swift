@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletKafkaClientCore
 import MartletNetworking
 import Testing
 
@@ -6,8 +7,9 @@ import Testing
 
 struct ProgressTests {
     private func progress(handingOut count: Int) -> PartitionProgress {
-        var progress = PartitionProgress(of: CorePartition(topic: "t", partition: 0), generation: 1, position: 0)
-        _ = progress.handOut(count: count, nextOffset: Int64(count))
+        var progress = PartitionProgress(
+            of: CorePartition(topic: "t", partition: 0), generation: 1, position: .unverified(offset: 0))
+        _ = progress.handOut(count: count, nextPosition: .unverified(offset: Int64(count)))
         return progress
     }
 
@@ -27,8 +29,8 @@ struct ProgressTests {
 
     @Test func marksOfATruncatedLogDoNotSkipItsNewRecords() {
         var progress = progress(handingOut: 8)
-        progress.move(to: 5)
-        let new = progress.handOut(count: 2, nextOffset: 7).number
+        progress.move(to: .unverified(offset: 5))
+        let new = progress.handOut(count: 2, nextPosition: .unverified(offset: 7)).number
         progress.markProcessed(0..<8, nextOffset: 8)
         #expect(progress.offsetToCommit == 5)
         progress.markProcessed(new..<new + 1, nextOffset: 6)

@@ -233,6 +233,20 @@ func serve(configuration: KafkaClient.Configuration, logger: Logger) async throw
     try await ServiceGroup(services: services, gracefulShutdownSignals: [.sigterm], logger: logger).run()
 }
 
+func storePositions(
+    client: KafkaClient, partition: TopicPartition, stored: LogPosition?,
+    save: (ConsumerRecord, LogPosition) async throws -> Void
+) async throws {
+    try await client.withConsumer(.partitions([partition]), from: .earliest) { consumer in
+        if let stored { try await consumer.seek(partition, to: stored) }
+        for try await record in consumer.records {
+            try await save(record, record.nextPosition)
+        }
+    }
+    let ends = try await client.admin.positions(of: [partition], at: .latest)
+    try await client.admin.setPositions(ofGroup: "billing", to: ends)
+}
+
 struct KafkaLogs: KafkaLogHandler {
     let logger: Logger
 

@@ -112,10 +112,13 @@ struct TransactingTests {
                 }
                 try await test.member(isManual: true) { consumer in
                     _ = try await consumer.take(2)
-                    try await producer.withTransaction(committing: [test[0]: 1], for: consumer) { _ in }
-                    #expect(try await consumer.committedOffsets() == [test[0]: 1])
+                    try await producer.withTransaction(committing: [test[0]: .unverified(offset: 1)], for: consumer) {
+                        _ in
+                    }
+                    #expect(try await consumer.committedPositions().mapValues(\.offset) == [test[0]: 1])
                     await expectError(.partitionsLost) {
-                        try await producer.withTransaction(committing: [test[1]: 1], for: consumer) { _ in }
+                        try await producer.withTransaction(committing: [test[1]: .unverified(offset: 1)], for: consumer)
+                        { _ in }
                     }
                 }
             }

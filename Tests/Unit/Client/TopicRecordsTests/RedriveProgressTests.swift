@@ -95,14 +95,14 @@ struct RedriveProgressTests {
 
     @Test(arguments: ["[]", #"[{"key":"a","end":"9"}]"#, "2;3;9,1,0,0,0,0;", "2;3;;AAAAAAAAAAAAAAAA", "2;3;;?"])
     func progressOfAnotherFormatSkipsNothing(metadata: String) {
-        var letters = Letters(stored: GroupOffset(offset: 3, metadata: metadata))
+        var letters = Letters(stored: GroupOffset(.unverified(offset: 3), metadata: metadata))
         letters.append(5)
         #expect(letters.scan().progress.isUntrusted)
         #expect(letters.scan().unsent == [0, 1, 2, 3, 4])
     }
 
     @Test func anOperatorsOffsetCountsUnlessItIsBeyondTheLog() {
-        var letters = Letters(stored: GroupOffset(offset: 3))
+        var letters = Letters(stored: GroupOffset(.unverified(offset: 3)))
         letters.append(2)
         #expect(letters.scan().unsent == [0, 1])
         letters.append(3)

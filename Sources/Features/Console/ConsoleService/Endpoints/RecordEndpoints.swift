@@ -138,8 +138,7 @@ enum RecordEndpoints {
             ])
             call.respond(HTTPResponse(records: copied, otherMembers: progress))
         }
-        let reader = PageReader(
-            client: call.client, isolationLevel: query.isolationLevel, leaderEpochs: selection.leaderEpochs)
+        let reader = PageReader(of: selection, client: call.client, isolationLevel: query.isolationLevel)
         let merge = RecordMerge(selection.ranges, order, limit: limit, maximumBytes: pageBytes)
         reader.read(merge, copy: copier(for: query), completion: loaded)
     }

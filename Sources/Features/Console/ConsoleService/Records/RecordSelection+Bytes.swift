@@ -4,32 +4,36 @@ import MartletTopicRecords
 
 /// The content of a cursor, and of the id of an event.
 ///
+///     version                      1 byte
+///     has leader epochs            1 byte
 ///     topic id                     16 bytes
 ///     unavailable partitions       their count, then each number, as varints
-///     ranges, up to the end        partition (varint), first offset (varlong), length (varlong)
+///     ranges, up to the end        partition (varint), first offset (varlong), length (varlong),
+///                                  and the leader epoch (varint, -1 if unknown) if it has epochs
 ///
-/// A leader epoch is written as an empty range before the partition's real one. So a broker of an earlier build, which
-/// keeps the last range of each partition, reads the same positions.
+/// The first format is still read. It has no version, and has each leader epoch as an empty range before the real one.
 extension RecordSelection {
+    /// No topic id begins with the bytes 0xF8 to 0xFB, since its text would begin with `-`. So these versions cannot be
+    /// mistaken for the first format.
+    private static let version: UInt8 = 0xF8
     /// Stands for the length of a range without an end.
     private static let unbounded: Int64 = -1
-    /// An epoch can double the size of a partition's entry, and the whole has to fit into a URL or a header.
+    /// The whole has to fit into a URL or a header, so the largest selections go without epochs.
     private static let maximumPartitionsWithEpochs = RecordQuery.maximumPartitions / 2
 
     var encoded: [UInt8] {
+        let hasEpochs = ranges.count <= Self.maximumPartitionsWithEpochs
         var writer = ByteWriter()
+        writer.write(Self.version)
+        writer.write(hasEpochs)
         writer.write(topicID)
         writer.writeVarint(Int32(unavailable.count))
         for partition in unavailable { writer.writeVarint(partition) }
         for (partition, range) in ranges.sorted(by: { $0.key < $1.key }) where !range.isEmpty {
-            if let epoch = leaderEpochs[partition], epoch >= 0, ranges.count <= Self.maximumPartitionsWithEpochs {
-                writer.writeVarint(partition.partition)
-                writer.writeVarlong(Int64(epoch))
-                writer.writeVarlong(0)
-            }
             writer.writeVarint(partition.partition)
             writer.writeVarlong(range.lowerBound)
             writer.writeVarlong(range.upperBound == .max ? Self.unbounded : range.upperBound - range.lowerBound)
+            if hasEpochs { writer.writeVarint(leaderEpochs[partition] ?? -1) }
         }
         return writer.bytes
     }
@@ -38,20 +42,26 @@ extension RecordSelection {
     static func decode(_ bytes: [UInt8], topic: String) -> RecordSelection? {
         try? bytes.withUnsafeBytes { bytes in
             var cursor = ByteCursor(bytes)
+            let hasVersion = bytes.first == version
+            if hasVersion { _ = try cursor.uint8() }
+            let hasEpochs = hasVersion ? try cursor.bool() : false
             let id = try cursor.uuid()
             let unavailableCount = try cursor.varint()
             var unavailable: [Int32] = []
             while unavailable.count < unavailableCount { unavailable.append(try cursor.varint()) }
             var ranges = OffsetRanges()
-            var leaderEpochs = LeaderEpochs()
+            var leaderEpochs: [TopicPartition: Int32] = [:]
             while cursor.remaining > 0 {
                 let partition = try cursor.varint()
                 let start = try cursor.varlong()
                 let length = try cursor.varlong()
+                let leaderEpoch = hasEpochs ? try cursor.varint() : -1
                 guard start >= 0, start < Int64.max else { return nil }
                 guard length >= unbounded, length <= Int64.max - start else { return nil }
                 let key = TopicPartition(topic: topic, partition: partition)
+                if leaderEpoch >= 0 { leaderEpochs[key] = leaderEpoch }
                 switch length {
+                case 0 where hasVersion: return nil
                 case 0: leaderEpochs[key] = Int32(exactly: start)
                 case unbounded: ranges[key] = start..<Int64.max
                 default: ranges[key] = start..<start + length

@@ -154,8 +154,7 @@ final class RecordStream {
     private func readerEnded(_ result: Result<Void, ClientError>) {
         guard let reader = reader.take() else { return }
         if case .failure(let error) = result { return end(Problem(error)) }
-        position.ranges = reader.rest
-        position.leaderEpochs = reader.leaderEpochs
+        position.advance(to: reader)
         deletedCount += reader.deletedCount
         guard awaitsSchema else { return }
         refresh { [self] in
@@ -199,15 +198,14 @@ final class RecordStream {
 
     private func startReader() {
         reader = RangeReader(
-            position.ranges, leaderEpochs: position.leaderEpochs, client: call.client,
+            position.logRanges(position.ranges), client: call.client,
             isolationLevel: query.isolationLevel, fetchBytes: 128 << 10, visit: visit, completion: readerEnded)
     }
 
     /// Returns the page as an event `records`, after an event `gap` if there is one.
     private func event(deleted: Int64) -> [UInt8] {
         var reached = position
-        reached.ranges = reader?.rest ?? position.ranges
-        reached.leaderEpochs = reader?.leaderEpochs ?? position.leaderEpochs
+        if let reader { reached.advance(to: reader) }
         let gap = gapEvent(deleted: deleted)
         var text = Array("\(gap)event: records\nid: \(Base64.encode(url: reached.encoded))\ndata: [".utf8)
         text.appendList(page.records) { $0 += $1 }

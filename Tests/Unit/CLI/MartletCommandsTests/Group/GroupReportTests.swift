@@ -26,7 +26,7 @@ struct GroupReportTests {
             Dictionary(uniqueKeysWithValues: values.map { (partition($0.key), $0.value) })
         }
         return GroupReport(
-            description, committed: keyed(committed.mapValues { GroupOffset(offset: $0) }),
+            description, committed: keyed(committed.mapValues { GroupOffset(.unverified(offset: $0)) }),
             starts: keyed(starts),
             ends: keyed(ends.mapValues { .success($0) }).merging(failures) { _, failure in failure },
             oldestUnread: keyed(oldest), now: 100_000)

@@ -64,6 +64,23 @@ extension FakeBroker {
         return (.none, offset)
     }
 
+    /// Appends each letter as a record in a batch of its own. Its timestamp is its code.
+    func append(letters: String, to partition: TopicPartition) {
+        for letter in letters.utf8 {
+            var builder = BatchBuilder(BatchBuilder.Options())
+            _ = builder.append(timestamp: Int64(letter), key: nil, value: [letter])
+            append(builder.finish().all.bytes, to: partition)
+        }
+    }
+
+    /// Drops all connections, and leads a partition of letters with only the first `count` of them.
+    func restart(_ partition: TopicPartition, inEpoch epoch: Int32, keeping count: Int) {
+        for link in links { link.drop("restart") }
+        leaders[partition] = (node: 1, epoch: epoch)
+        logs[partition]?.batches.removeSubrange(count...)
+        logs[partition]?.endOffset = Int64(count)
+    }
+
     /// The values of all records, in order.
     func values(_ partition: TopicPartition) -> [String] {
         (logs[partition]?.batches ?? []).flatMap(FakeBroker.values)
@@ -128,10 +145,16 @@ extension FakeBroker {
     {
         let wanted = asked.lastFetchedEpoch
         guard wanted >= 0 else { return nil }
+        let end = end(ofEpoch: wanted, in: log, leaderEpoch: leaderEpoch)
+        return end.epoch < wanted || end.endOffset < asked.fetchOffset ? end : nil
+    }
+
+    /// The latest epoch that is not after `wanted`, and where it ends.
+    func end(ofEpoch wanted: Int32, in log: Log, leaderEpoch: Int32) -> FetchResponsePartition.EpochEndOffset {
         let stored = headers(log).last { $0.partitionLeaderEpoch <= wanted }?.partitionLeaderEpoch
         let epoch = wanted == leaderEpoch ? wanted : stored ?? wanted
         let end = headers(log).first { $0.partitionLeaderEpoch > wanted }?.baseOffset ?? log.endOffset
-        return epoch < wanted || end < asked.fetchOffset ? .init(epoch: epoch, endOffset: end) : nil
+        return .init(epoch: epoch, endOffset: end)
     }
 
     /// Whole batches from the one with `offset` on: at least one, and no more than fit.

@@ -27,6 +27,8 @@ final class FakeBroker: ScriptedBroker {
         var startOffset: Int64 = 0
         var endOffset: Int64 = 0
         var aborted: [FetchResponsePartition.AbortedTransaction] = []
+        /// What was committed last, by any group. It is deleted with its topic.
+        var committed: OffsetCommitRequest.OffsetCommitRequestPartition?
         var producers: [Int64: ProducerHistory] = [:]
     }
 
@@ -130,6 +132,13 @@ final class FakeBroker: ScriptedBroker {
         case .listOffsets:
             let request = try ListOffsetsRequest(from: &cursor, version: version)
             try offsets(request, code).encode(into: &writer, version: version)
+        case .offsetForLeaderEpoch:
+            try epochEnds(.init(from: &cursor, version: version)).encode(into: &writer, version: version)
+        case .consumerGroupDescribe:
+            try ConsumerGroupDescribeResponse(groups: [.init(groupState: "Empty")]).encode(
+                into: &writer, version: version)
+        case .offsetCommit:
+            try commit(.init(from: &cursor, version: version)).encode(into: &writer, version: version)
         case .produce: return try produce(ProduceRequestReader(body, version: version), code, into: &writer)
         case .fetch: return try fetch(try FetchRequestView(body, version: version), code, into: &writer)
         default: preconditionFailure("the fake broker has no \(key)")
@@ -206,6 +215,32 @@ final class FakeBroker: ScriptedBroker {
                 return result
             }
             return topic
+        }
+        return response
+    }
+
+    private func epochEnds(_ request: OffsetForLeaderEpochRequest) -> OffsetForLeaderEpochResponse {
+        var response = OffsetForLeaderEpochResponse()
+        for topic in request.topics {
+            for asked in topic.partitions {
+                let partition = TopicPartition(topic: topic.topic, partition: asked.partition)
+                guard let log = logs[partition] else { continue }
+                let end = end(ofEpoch: asked.leaderEpoch, in: log, leaderEpoch: leaders[partition]?.epoch ?? 0)
+                let row = OffsetForLeaderEpochResponse.EpochEndOffset(
+                    partition: asked.partition, leaderEpoch: end.epoch, endOffset: end.endOffset)
+                response.topics.append(.init(topic: topic.topic, partitions: [row]))
+            }
+        }
+        return response
+    }
+
+    private func commit(_ request: OffsetCommitRequest) -> OffsetCommitResponse {
+        var response = OffsetCommitResponse()
+        for topic in request.topics {
+            for row in topic.partitions {
+                logs[TopicPartition(topic: topic.name, partition: row.partitionIndex)]?.committed = row
+                response.topics.append(.init(name: topic.name, partitions: [.init(partitionIndex: row.partitionIndex)]))
+            }
         }
         return response
     }

@@ -16,7 +16,6 @@ final class FakeTransactionCoordinator {
     private var lastEnd: (request: Int16, result: Int16)?
 
     func find(_ request: FindCoordinatorRequest) -> FindCoordinatorResponse {
-        precondition(request.keyType == 1, "there are no groups here")
         var found = FindCoordinatorResponse.Coordinator()
         found.nodeId = node
         var response = FindCoordinatorResponse()

@@ -28,6 +28,17 @@ import Testing
         }
     }
 
+    @Test func aPositionWithoutAVersionIsStillRead() {
+        let partition = TopicPartition(topic: "t", partition: 1)
+        var selection = RecordSelection(topic: "t", topicID: .zero, ranges: [partition: 5..<8], unavailable: [])
+        selection.leaderEpochs[partition] = 7
+        let topicID = [UInt8](repeating: 0, count: 16)
+        let withoutVersion: [UInt8] = topicID + [0, 2, 14, 0, 2, 10, 6]
+        let withVersion: [UInt8] = [0xF8, 1] + topicID + [0, 2, 10, 6, 14]
+        #expect(RecordSelection.decode(withoutVersion, topic: "t") == selection)
+        #expect(selection.encoded == withVersion)
+    }
+
     @Test func positionsAreReadBackAndDamagedOnesDoNotTrap() {
         let partitions = (0...1).map { TopicPartition(topic: "t", partition: $0) }
         var selection = RecordSelection(
