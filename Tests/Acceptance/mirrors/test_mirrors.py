@@ -183,6 +183,19 @@ def test_without_the_source_open_transactions_are_aborted_and_what_is_missing_is
     assert transactions.read(target, "t") == transactions.read(target.restart_after_kill(), "t") == [["own"]]
 
 
+def test_offsets_of_groups_get_the_leader_epochs_of_the_target(source, target):
+    write(source, "t", *"abc")
+    copy(source, target)
+    target.stop()
+    target.start()
+    write(source, "t", *"def")
+    mirrors.commit(source, "early", "t", 1, epoch=50)
+    mirrors.commit(source, "late", "t", 4, epoch=50)
+    mirrors.promote(target)
+    assert mirrors.offsets(target, "early") == {("t", 0): (1, 0, "")}
+    assert mirrors.offsets(target, "late") == {("t", 0): (4, 1, "")}
+
+
 @pytest.mark.nightly
 def test_offsets_of_groups(source, target):
     write(source, "t", *"abcdef")
@@ -200,7 +213,7 @@ def test_offsets_of_groups(source, target):
         wait_until(lambda: has("witness", offset), seconds=120)
 
     wait_until(lambda: has("g", 4) and has("ahead", 6), seconds=120)
-    assert mirrors.offsets(target, "g") == {("t", 0): (4, -1, "mine")}
+    assert mirrors.offsets(target, "g") == {("t", 0): (4, 0, "mine")}
     move(2)
     wait_until(lambda: has("g", 2), seconds=120)
 

@@ -135,7 +135,7 @@ def test_kafka_2_1_with_messages_of_formats_0_and_1(broker, tmp_path):
         assert write(source, "old", "new") == 80
         mirrors.commit(source, "g", "old", 41)
         mirrors.wait_for_end([source], broker.restart_after_kill())
-        wait_until(lambda: mirrors.offsets(broker, "g") == {("old", 0): (41, -1, "")}, seconds=120)
+        wait_until(lambda: mirrors.offsets(broker, "g") == {("old", 0): (41, 0, "")}, seconds=120)
         copied = records(broker, len(offsets) + 1)
         assert copied == records(source, len(offsets) + 1) and [each[0] for each in copied] == [*offsets, 80]
         assert {batch[12] for batch in mirrors.batches([broker], "old").values()} == {2}, "all have format 2"

@@ -19,6 +19,7 @@ final class MirrorSupervisor {
     }
 
     unowned let manager: MirroringService
+    private let epochs: LeaderEpochFinder
     private let offsets: OffsetCommitter
     private(set) var reconcilers: [String: MirrorReconciler] = [:]
     private lazy var dryRuns = MirrorDryRuns(self)
@@ -27,7 +28,8 @@ final class MirrorSupervisor {
 
     init(_ manager: MirroringService) {
         self.manager = manager
-        offsets = OffsetCommitter(coordinators: manager.groups, view: manager.view)
+        epochs = LeaderEpochFinder(manager)
+        offsets = OffsetCommitter(coordinators: manager.groups, epochs: epochs, view: manager.view)
     }
 
     private var view: ClusterView { manager.view }
@@ -47,10 +49,12 @@ final class MirrorSupervisor {
             guard let settings = try? MirrorSettings(texts), settings.state == .running else { continue }
             reconcilers[name] = MirrorReconciler(name: name, settings: settings, supervisor: self)
         }
+        epochs.brokersChanged()
         offsets.keep(only: image.mirrors.settings.keys)
     }
 
     func end() {
+        epochs.end()
         for reconciler in reconcilers.values { reconciler.end() }
         dryRuns.end()
         for connection in connections.values { connection.shut() }

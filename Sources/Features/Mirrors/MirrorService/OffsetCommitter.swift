@@ -15,18 +15,29 @@ import MartletRuntime
 final class OffsetCommitter {
     typealias Offset = ManageMirrorsRequest.SourceOffset
 
+    /// An offset of the source, with its leader epoch in this cluster.
+    private struct LocalOffset {
+        let source: Offset
+        /// -1 if it was not found.
+        let leaderEpoch: Int32
+        /// The epoch of the leader that was asked; -1 without a result, so that the next round asks again.
+        let verifiedInEpoch: Int32
+    }
+
     /// What a status says about a group whose commit has ended with one of these errors.
     private static let reasons: [ErrorCode: String] = [
         .unknownMemberId: "it has members here", .offsetOutOfRange: "it is further here than at the source",
     ]
 
     private let coordinators: GroupCoordinatorService
+    private let epochs: LeaderEpochFinder
     private let view: ClusterView
     /// What this broker has committed, by mirror. That tells a mirror's offsets from those of consumers here.
     private var ledgers: [String: OffsetLedgers] = [:]
 
-    init(coordinators: GroupCoordinatorService, view: ClusterView) {
+    init(coordinators: GroupCoordinatorService, epochs: LeaderEpochFinder, view: ClusterView) {
         self.coordinators = coordinators
+        self.epochs = epochs
         self.view = view
     }
 
@@ -98,7 +109,8 @@ final class OffsetCommitter {
                 let renewalMs = Int64(minutes) * 60_000 / 4
                 let partition = offset.topicPartition
                 return ledger.isDue(
-                    offset.offset, in: partition, present: present[partition], renewalMs: renewalMs, now: now)
+                    offset.offset, in: partition, present: present[partition],
+                    currentEpoch: epochs.currentEpoch(of: partition), renewalMs: renewalMs, now: now)
             }
             let moved = Set(due.map(\.topicPartition))
             let isAhead = offsets.contains { offset in
@@ -107,24 +119,36 @@ final class OffsetCommitter {
                 }
                 return local > offset.offset
             }
-            write(due, for: group, of: mirror) { error in
-                completion(error == .none && isAhead ? .offsetOutOfRange : error)
+            findEpochs(of: due) { [self] found in
+                write(found, for: group, of: mirror) { error in
+                    completion(error == .none && isAhead ? .offsetOutOfRange : error)
+                }
+            }
+        }
+    }
+
+    /// The source's leader epochs mean nothing here, and would make Java's consumer wait for an epoch that never comes.
+    private func findEpochs(of offsets: [Offset], completion: @escaping ([LocalOffset]) -> Void) {
+        let collector = ResultCollector<LocalOffset>(count: offsets.count, completion: completion)
+        for (index, offset) in offsets.enumerated() {
+            let current = epochs.currentEpoch(of: offset.topicPartition)
+            epochs.findEpoch(at: offset.offset, of: offset.topicPartition) { epoch in
+                let found = LocalOffset(source: offset, leaderEpoch: epoch, verifiedInEpoch: epoch < 0 ? -1 : current)
+                collector.put(found, at: index)
             }
         }
     }
 
     /// Commits offsets as a client outside the group, which a coordinator refuses while the group has a member.
-    ///
-    /// The source's leader epochs are left out. They mean nothing here, and would make Java's consumer wait for an
-    /// epoch that never comes.
     private func write(
-        _ offsets: [Offset], for group: String, of mirror: String, completion: @escaping (ErrorCode) -> Void
+        _ offsets: [LocalOffset], for group: String, of mirror: String, completion: @escaping (ErrorCode) -> Void
     ) {
         guard !offsets.isEmpty else { return completion(.none) }
-        let topics = Dictionary(grouping: offsets, by: \.topic).map { name, offsets in
+        let topics = Dictionary(grouping: offsets, by: \.source.topic).map { name, offsets in
             let partitions = offsets.map {
                 OffsetCommitRequest.OffsetCommitRequestPartition(
-                    partitionIndex: $0.partition, committedOffset: $0.offset, committedMetadata: $0.metadata)
+                    partitionIndex: $0.source.partition, committedOffset: $0.source.offset,
+                    committedLeaderEpoch: $0.leaderEpoch, committedMetadata: $0.source.metadata)
             }
             return OffsetCommitRequest.OffsetCommitRequestTopic(name: name, partitions: partitions)
         }
@@ -139,7 +163,8 @@ final class OffsetCommitter {
             }
             for offset in offsets {
                 ledgers[mirror, default: OffsetLedgers()][group].committed(
-                    offset.offset, in: offset.topicPartition, now: now)
+                    offset.source.offset, in: offset.source.topicPartition, verifiedInEpoch: offset.verifiedInEpoch,
+                    now: now)
             }
             completion(.none)
         }

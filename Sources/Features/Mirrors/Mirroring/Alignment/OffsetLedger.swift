@@ -5,7 +5,7 @@ import MartletBytes
 /// An offset that a consumer has committed in this cluster is only ever moved forward, and only when the group has
 /// moved on at the source. The mirror's own offsets follow the source both ways.
 public struct OffsetLedger {
-    private var written: [TopicPartition: (offset: Int64, atMs: Int64)] = [:]
+    private var written: [TopicPartition: (offset: Int64, verifiedInEpoch: Int32?, atMs: Int64)] = [:]
 
     public init() {}
 
@@ -13,18 +13,25 @@ public struct OffsetLedger {
     ///
     /// - Parameters:
     ///   - present: the group's offset in this cluster; nil if it has none.
+    ///   - currentEpoch: the partition's leader epoch here. A new leader may have mirrored the same records again in its own
+    ///     epoch. The committed epoch would then look like a truncation, so an unchanged offset is due again.
     ///   - renewalMs: the age at which an unchanged offset is committed again, so that it does not expire.
     ///   - now: milliseconds of a monotonic clock.
     public func isDue(
-        _ offset: Int64, in partition: TopicPartition, present: Int64?, renewalMs: Int64, now: Int64
+        _ offset: Int64, in partition: TopicPartition, present: Int64?, currentEpoch: Int32? = nil, renewalMs: Int64,
+        now: Int64
     ) -> Bool {
         guard let present, let last = written[partition] else { return present ?? .min <= offset }
-        if present == last.offset { return offset != present || now - last.atMs >= renewalMs }
+        if present == last.offset {
+            return offset != present || currentEpoch != last.verifiedInEpoch || now - last.atMs >= renewalMs
+        }
         return present < offset && offset != last.offset
     }
 
-    public mutating func committed(_ offset: Int64, in partition: TopicPartition, now: Int64) {
-        written[partition] = (offset, now)
+    public mutating func committed(
+        _ offset: Int64, in partition: TopicPartition, verifiedInEpoch: Int32? = nil, now: Int64
+    ) {
+        written[partition] = (offset, verifiedInEpoch, now)
     }
 }
 

@@ -35,4 +35,13 @@ struct OffsetLedgerTests {
         #expect(!ledger.isDue(6, in: partition, present: 9, renewalMs: 100, now: 999))
         #expect(ledger.isDue(6, in: partition, present: 2, renewalMs: 100, now: 0))
     }
+
+    @Test func aNewLeaderMakesOnlyTheMirrorsOwnOffsetDueAgain() {
+        let orders = TopicPartition(topic: "orders", partition: 0)
+        var ledger = OffsetLedger()
+        ledger.committed(5, in: orders, verifiedInEpoch: 1, now: 0)
+        #expect(!ledger.isDue(5, in: orders, present: 5, currentEpoch: 1, renewalMs: 100, now: 0))
+        #expect(ledger.isDue(5, in: orders, present: 5, currentEpoch: 2, renewalMs: 100, now: 0))
+        #expect(!ledger.isDue(5, in: orders, present: 3, currentEpoch: 2, renewalMs: 100, now: 0))
+    }
 }
