@@ -89,7 +89,8 @@ extension OffsetFetchResponse {
             topic: String, partition: Int32, offset: Int64, epoch: Int32, metadata: String?,
             error: ErrorCode
         ) -> Row {
-            let offset = GroupOffset(offset: offset, leaderEpoch: epoch, metadata: metadata ?? "")
+            let position = LogPosition(topicID: .zero, offset: offset, leaderEpoch: epoch)
+            let offset = GroupOffset(position, metadata: metadata ?? "")
             return (TopicPartition(topic: topic, partition: partition), offset, error)
         }
         let old = topics.flatMap { topic in
@@ -125,7 +126,7 @@ extension OffsetCommitRequest {
                 var partition = OffsetCommitRequestPartition()
                 partition.partitionIndex = entry.key.partition
                 partition.committedOffset = entry.value.offset
-                partition.committedLeaderEpoch = entry.value.leaderEpoch
+                partition.committedLeaderEpoch = entry.value.position.leaderEpoch
                 partition.committedMetadata = entry.value.metadata
                 return partition
             }

@@ -19,6 +19,7 @@ final class MirrorSupervisor {
     }
 
     unowned let manager: MirroringService
+    private let epochs: LeaderEpochFinder
     private let offsets: OffsetCommitter
     private(set) var reconcilers: [String: MirrorReconciler] = [:]
     private lazy var dryRuns = MirrorDryRuns(self)
@@ -27,8 +28,9 @@ final class MirrorSupervisor {
 
     init(_ manager: MirroringService) {
         self.manager = manager
-        offsets = OffsetCommitter(coordinators: manager.groups, view: manager.view)
         connections = PeerConnections(purpose: "mirrors", context: manager.view.context, loop: manager.loop)
+        epochs = LeaderEpochFinder(manager)
+        offsets = OffsetCommitter(coordinators: manager.groups, epochs: epochs, view: manager.view)
     }
 
     private var view: ClusterView { manager.view }
@@ -48,11 +50,13 @@ final class MirrorSupervisor {
             guard let settings = try? MirrorSettings(texts), settings.state == .running else { continue }
             reconcilers[name] = MirrorReconciler(name: name, settings: settings, supervisor: self)
         }
+        epochs.brokersChanged()
         offsets.keep(only: image.mirrors.settings.keys)
         connections.update(image)
     }
 
     func end() {
+        epochs.end()
         for reconciler in reconcilers.values { reconciler.end() }
         dryRuns.end()
         connections.end()
