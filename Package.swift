@@ -39,7 +39,7 @@ let unoptimized: Set = [
 let optimizedForSize: Set = [
     "AdminCore", "AvroSchemas", "BalancerService", "Balancing", "ClientTelemetry", "ConsoleService", "ControlPlane",
     "Controller", "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages",
-    "KafkaToolSyntax", "KafkaTools",
+    "KafkaToolSyntax", "KafkaTools", "MirrorController",
     "LagHistory", "LagHistoryService", "Metadata", "MirrorTools", "Mirroring", "OTLPMetrics", "ProtobufSchemas",
     "RegistryProtocol", "RegistryService", "RemoteStorage", "SASL", "SchemaRegistry", "ServerAdmin",
     "TelemetryService",
@@ -262,13 +262,13 @@ let clusterTargets: [Target] = [
         "Cluster/Controller",
         [
             "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Metadata", "Mirroring", "Networking", "RegularExpressions", "SASL", "TextFormats",
+            "MartletConfiguration", "Metadata", "Networking", "RegularExpressions", "SASL", "TextFormats",
         ]),
     tests(
         "Cluster/Controller",
         [
             "Authorization", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
-            "Metadata", "Mirroring", "Simulator",
+            "Metadata", "MirrorController", "Mirroring", "Simulator",
         ]),
     library("Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Files", "Metadata"]),
     tests("Cluster/EmbeddedStore", ["Bytes", "Files", "Metadata", "SimulatedDisk", "Simulator"]),
@@ -283,7 +283,7 @@ let clusterTargets: [Target] = [
         [
             "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "EmbeddedStore", "EtcdGateway",
             "EtcdStore", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
-            "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring",
+            "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "Partitions", "Quotas", "Replication", "Runtime", "SASL", "TLS",
         ]),
 ]
@@ -303,7 +303,7 @@ let serverTargets: [Target] = [
             "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "HTTPServer", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "Kerberos", "KerberosPrincipals", "LogStorage", "MartletCollections",
             "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "Mirroring", "ObjectStorage", "Partitions", "Quotas", "Records",
+            "MartletMetrics", "Metadata", "ObjectStorage", "Partitions", "Quotas", "Records",
             "Replication", "Runtime",
             "SASL", "TLS", "TextFormats",
         ]),
@@ -405,12 +405,19 @@ let featuresTargets: [Target] = [
         ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
     tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaMessages", "KafkaProtocol", "Records"]),
     library(
+        "Features/Mirrors/MirrorController",
+        [
+            "BugInjection", "Bytes", "Controller", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration", "Metadata", "Mirroring", "SASL",
+        ]),
+    library(
         "Features/Mirrors/MirrorService",
         [
             "AdminCore", "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "Files",
             "GroupCoordinator", "GroupService", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Records", "RegistryProtocol", "RegistryService",
+            "MartletMetrics", "Metadata", "MirrorController", "Mirroring", "Partitions", "Records", "RegistryProtocol",
+            "RegistryService",
             "Replication", "Runtime", "SASL", "SchemaRegistry", "ServerAdmin", "TextFormats",
         ]),
     library(
@@ -573,7 +580,7 @@ let cliTargets: [Target] = [
         "CLI/CommandSession",
         [
             "AdminCore", "ArgumentParsing", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
-            "Kerberos", "MartletConfiguration", "Mirroring", "PlainText", "Runtime", "SASL", "TLS", "TextFormats",
+            "Kerberos", "MartletConfiguration", "PlainText", "Runtime", "SASL", "TLS", "TextFormats",
         ]),
     library(
         "CLI/RecordStreams",
@@ -588,7 +595,7 @@ let cliTargets: [Target] = [
         "CLI/KafkaTools",
         [
             "AdminCore", "ArgumentParsing", "Authorization", "Bytes", "CommandSession", "KafkaClientCore",
-            "KafkaMessages", "KafkaProtocol", "KafkaToolSyntax", "MartletLogging", "Metadata", "Mirroring",
+            "KafkaMessages", "KafkaProtocol", "KafkaToolSyntax", "MartletLogging", "Metadata",
             "PlainText", "RecordStreams", "Records", "RegularExpressions", "Runtime", "SASL", "ServerAdmin",
             "ServerEnvironment", "TextFormats", "TopicRecords",
         ]),

@@ -33,7 +33,7 @@ struct BannedWordTests {
 
     /// A change of a setting may have to change partitions too. A new topic has none yet.
     @Test func settingsAreChangedInOnePlace() {
-        for file in Repository.sources where ["Controller", "Mirroring"].contains(file.module) {
+        for file in Repository.sources where ["Controller", "MirrorController", "Mirroring"].contains(file.module) {
             if ["/SettingsUpdate.swift", "/Controller+CreateTopics.swift"].contains(where: file.path.hasSuffix) {
                 continue
             }

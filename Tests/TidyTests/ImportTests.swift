@@ -30,6 +30,20 @@ struct ImportTests {
         }
     }
 
+    /// `Broker` is the exception, because it puts the features together.
+    @Test func noLowerLayerDependsOnAFeature() {
+        func modules(in layer: String) -> [String] {
+            Repository.modules.filter { $0.value.hasPrefix("Sources/\(layer)/") }.map(\.key)
+        }
+        let features = modules(in: "Features")
+        let lower = ["System", "Support", "Wire", "Storage", "Cluster", "Server"].flatMap(modules)
+        #expect(features.contains("Mirroring"))
+        #expect(lower.contains("BrokerCore"))
+        for module in lower where module != "Broker" {
+            #expect(ModuleGraph.current.allDependencies(of: module).intersection(features) == [], "\(module)")
+        }
+    }
+
     @Test func theManifestIsReadWithIndirectDependencies() {
         let graph = ModuleGraph(
             manifest: """

@@ -8,7 +8,7 @@ struct ModuleGraph {
     /// The modules that decide. They do no I/O, and are given the time and randomness.
     static let cores: Set = [
         "Authorization", "AvroSchemas", "Balancing", "Controller", "Coordination", "EtcdStore", "GroupCoordinator",
-        "JSONSchemas", "KerberosPrincipals", "LagHistory", "OpenIDConnect",
+        "JSONSchemas", "KerberosPrincipals", "LagHistory", "MirrorController", "OpenIDConnect",
         "LogStorage", "MartletConfiguration", "Metadata", "Mirroring", "ObjectStorage", "Quotas", "Records",
         "RemoteStorage", "Replication", "SASL", "SchemaCore", "SchemaRegistry", "ShareDelivery",
         "ClientTelemetry", "OTLPMetrics",

@@ -3,7 +3,6 @@ import MartletArgumentParsing
 import MartletConfiguration
 import MartletKafkaConnections
 import MartletKerberos
-import MartletMirroring
 import MartletPlainText
 import MartletSASL
 import MartletTLS
@@ -35,7 +34,7 @@ package struct ClientSettings {
 
     /// The settings for TLS and the login, with the contents of key stores, trust stores and keytabs in place of their paths.
     package func securityWithoutFiles() throws -> [String: String] {
-        var inlined = values.filter { MirrorSettings.isOfSecurity($0.key) && !$0.key.hasPrefix("ssl.") }
+        var inlined = values.filter { ClientProperty.isOfSecurity($0.key) && !$0.key.hasPrefix("ssl.") }
         for key in ["ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.cipher.suites"] {
             inlined[key] = values[key]
         }

@@ -3,6 +3,7 @@ import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletMirroring
 import MartletRuntime
 import MartletServerAdmin

@@ -1,6 +1,7 @@
 import MartletAdminCore
 import MartletBytes
 import MartletKafkaMessages
+import MartletMetadata
 import MartletMirroring
 import MartletPlainText
 import MartletRuntime

@@ -54,7 +54,7 @@ extension Controller {
         stored(ClusterDefaults.partitionCount).map { Int32(clamping: $0) } ?? configuration.topics.partitionCount
     }
 
-    var defaultReplicationFactor: Int16 {
+    package var defaultReplicationFactor: Int16 {
         stored(ClusterDefaults.replicationFactor).map { Int16(clamping: $0) } ?? configuration.topics.replicationFactor
     }
 

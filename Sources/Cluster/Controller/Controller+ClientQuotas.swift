@@ -64,7 +64,9 @@ extension Controller {
     }
 
     /// Refuses a quota of another cluster that no request could set here.
-    func checkMirroredQuota(_ key: String, _ value: Double, of mirrored: ClientQuotaEntity) throws(ControllerError) {
+    package func checkMirroredQuota(_ key: String, _ value: Double, of mirrored: ClientQuotaEntity)
+        throws(ControllerError)
+    {
         let parts = mirrored.parts.map { part in
             var named = AlterClientQuotasRequest.EntityData()
             (named.entityType, named.entityName) = (part.kind.name, part.name?.text)

@@ -44,7 +44,7 @@ extension Controller {
         return try addPartitions(wanted, to: topic, atMost: limit, using: &generator)
     }
 
-    func addPartitions(
+    package func addPartitions(
         _ wanted: CreatePartitionsRequest.CreatePartitionsTopic, to topic: TopicImage, atMost limit: Int,
         using generator: inout some RandomNumberGenerator
     ) throws(ControllerError) -> [MetadataRecord] {

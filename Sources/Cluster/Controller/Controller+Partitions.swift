@@ -4,7 +4,7 @@ import MartletMetadata
 
 extension Controller {
     /// The controller after some records have taken effect, for a decision that is made in several steps.
-    func after(_ records: [MetadataRecord]) -> Controller {
+    package func after(_ records: [MetadataRecord]) -> Controller {
         guard !records.isEmpty else { return self }
         var next = self
         var delta = ClusterDelta(base: image)

@@ -122,5 +122,5 @@ extension PartitionChange {
 
 extension PartitionState {
     /// The number of replicas once a reassignment is complete. Until then, `replicas` has both the old and the new ones.
-    var replicationFactor: Int { replicas.count - removingReplicas.count }
+    package var replicationFactor: Int { replicas.count - removingReplicas.count }
 }

@@ -24,6 +24,16 @@ extension Controller {
         try topicPolicy.check(.creation(partitions: partitions, replicas: replicas, retention: retention), of: name)
     }
 
+    /// - Throws: POLICY_VIOLATION if the rules for topics forbid the deletion.
+    package func checkPolicy(ofDeleting name: String) throws(ControllerError) {
+        try topicPolicy.check(.deletion, of: name)
+    }
+
+    /// The number of replicas that the rules for topics allow, and that differs least from `count`.
+    package func allowedReplicaCount(nearestTo count: Int16, of name: String) -> Int16 {
+        topicPolicy.replicaCount(nearestTo: count, of: name)
+    }
+
     /// The stored `exempt.pattern`, if it would lift a rule of this broker's own settings. `bootstrap` removes it.
     public var overruledExemption: String? {
         guard configuration.settings.ruleWithoutExemption != nil else { return nil }

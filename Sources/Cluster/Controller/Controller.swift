@@ -17,7 +17,7 @@ public struct Controller: Sendable {
             topicPolicy = TopicPolicy(configuration: configuration, stored: stored, isShared: image.isShared)
         }
     }
-    let configuration: BrokerConfiguration
+    package let configuration: BrokerConfiguration
     /// The rules for topics in `image`. They are kept, because their patterns have to be compiled.
     private(set) var topicPolicy: TopicPolicy
     var nodeId: NodeID { NodeID(configuration.nodeId) }
@@ -36,7 +36,7 @@ public struct Controller: Sendable {
     }
 
     /// The settings of topics, with the defaults of the broker in this process.
-    var topicSettings: TopicSettings {
+    package var topicSettings: TopicSettings {
         image.topicSettings(configuration.settings, brokerId: nodeId)
     }
 }

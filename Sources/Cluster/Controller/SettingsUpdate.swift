@@ -6,20 +6,21 @@ import MartletMetadata
 ///
 /// Every change of an existing resource's settings is made here, whatever its origin. A resource is changed once in an
 /// update.
-struct SettingsUpdate {
+package struct SettingsUpdate {
     private let controller: Controller
     private var changes: [ConfigurationRecord] = []
     private var retention: RetentionCheck
     private var image: ClusterImage { controller.image }
 
-    init(_ controller: Controller) {
+    package init(_ controller: Controller) {
         self.controller = controller
         retention = RetentionCheck(controller)
     }
 
     /// Gives a resource these settings instead of its present ones, if `ConfigurationRules` and the rules for
     /// topics allow them.
-    mutating func replace(_ resource: ConfigurationResource, by after: [String: String]) throws(ControllerError) {
+    package mutating func replace(_ resource: ConfigurationResource, by after: [String: String]) throws(ControllerError)
+    {
         let before = image.configuration(of: resource)
         try ConfigurationRules(controller).check(resource, from: before, to: after)
         try retention.accept(after, of: resource)
@@ -27,14 +28,14 @@ struct SettingsUpdate {
     }
 
     /// Stores a value that the controller has chosen itself, without a check. nil removes the setting.
-    mutating func set(_ key: String, of resource: ConfigurationResource, to value: String?) {
+    package mutating func set(_ key: String, of resource: ConfigurationResource, to value: String?) {
         guard image.configuration(of: resource)[key].map({ Name($0) }) != value.map({ Name($0) }) else { return }
         changes.append(ConfigurationRecord(resource: resource, key: key, value: value))
     }
 
     /// The settings, and the changes of partitions that follow. If `min.insync.replicas` falls, the high watermark may advance
     /// again, and eligible leader replicas no longer have every record below it.
-    var records: [MetadataRecord] {
+    package var records: [MetadataRecord] {
         let records = changes.map(MetadataRecord.configuration)
         let keys = [TopicKey.minInSyncReplicas.name, TopicKey.uncleanLeaderElectionEnable.name]
         let resources = changes.filter { keys.contains($0.key) }.map(\.resource)

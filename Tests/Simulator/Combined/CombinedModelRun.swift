@@ -4,6 +4,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletMirroring
 import MartletRuntime
 

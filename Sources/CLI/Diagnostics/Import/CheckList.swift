@@ -3,6 +3,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletMirrorTools
 import MartletMirroring
 import MartletPlainText

@@ -1,7 +1,6 @@
 import MartletArgumentParsing
 import MartletCommandSession
 import MartletKafkaToolSyntax
-import MartletMirroring
 import MartletPlainText
 import MartletSASL
 import MartletServerEnvironment
@@ -29,7 +28,7 @@ struct ToolConnection {
     /// - Parameter timeoutMs: how long a call may take. It replaces `default.api.timeout.ms`.
     init(servers: String, taking properties: inout ToolProperties, clientID: String, timeoutMs: Int32? = nil) throws {
         var values = ["client.id": properties.take("client.id") ?? clientID]
-        for key in properties.remaining.keys where MirrorSettings.isOfSecurity(key) {
+        for key in properties.remaining.keys where ClientProperty.isOfSecurity(key) {
             values[key] = properties.take(key)
         }
         if values["security.protocol"]?.uppercased().hasPrefix("SASL") == true, values["sasl.jaas.config"] == nil {

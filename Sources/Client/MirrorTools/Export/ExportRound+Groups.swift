@@ -2,6 +2,7 @@ import MartletAdminCore
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletMirroring
 import MartletRuntime
 import MartletServerAdmin

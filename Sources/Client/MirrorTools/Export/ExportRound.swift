@@ -3,6 +3,7 @@ import MartletBytes
 import MartletConfiguration
 import MartletKafkaClientCore
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletMirroring
 import MartletServerAdmin
 

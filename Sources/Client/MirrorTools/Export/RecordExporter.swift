@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletMirroring
 import MartletRecords
 import MartletRuntime

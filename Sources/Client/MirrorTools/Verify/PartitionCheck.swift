@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletKafkaClientCore
+import MartletMetadata
 import MartletMirroring
 
 /// The comparison of one partition: what is left to read on each side, and the source's offsets of the mirrored topic's records.

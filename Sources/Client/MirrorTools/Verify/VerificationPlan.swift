@@ -4,6 +4,7 @@ import MartletConfiguration
 import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaMessages
+import MartletMetadata
 import MartletMirroring
 import MartletPlainText
 import MartletServerAdmin

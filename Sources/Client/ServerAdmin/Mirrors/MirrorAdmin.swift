@@ -1,6 +1,7 @@
 import MartletAdminCore
 import MartletKafkaClientCore
 import MartletKafkaMessages
+import MartletMetadata
 import MartletMirroring
 import MartletRuntime
 

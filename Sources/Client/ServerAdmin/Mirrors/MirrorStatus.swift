@@ -1,5 +1,6 @@
 import MartletAdminCore
 import MartletKafkaMessages
+import MartletMetadata
 import MartletMirroring
 import MartletPlainText
 import MartletTextFormats

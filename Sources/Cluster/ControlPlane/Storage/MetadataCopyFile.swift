@@ -5,7 +5,6 @@ import MartletEtcdStore
 import MartletFiles
 import MartletLogStorage
 import MartletMetadata
-import MartletMirroring
 
 /// The file in a log directory with the broker's copy of the cluster's metadata. It has credentials, so only its owner may read it.
 /// All calls block.
@@ -45,7 +44,7 @@ package struct MetadataCopyFile: Sendable {
 extension ClusterImage {
     /// The secrets that the metadata has in clear text.
     fileprivate var passwords: Set<String> {
-        let ofMirrors = mirrors.settings.values.joined().filter { MirrorSettings.isSecret($0.key) }
+        let ofMirrors = mirrors.settings.values.joined().filter { MirrorsImage.isSecret($0.key) }
         let ofBrokers = configuredResources.filter { $0.kind == .broker }.flatMap { configuration(of: $0) }
             .filter { BrokerKeys.isSensitive($0.key) }
         return Set(ofMirrors.map(\.value) + ofBrokers.map(\.value))

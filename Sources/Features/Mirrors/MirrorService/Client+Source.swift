@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaConnections
+import MartletMetadata
 import MartletMirroring
 import MartletRuntime
 import MartletSASL

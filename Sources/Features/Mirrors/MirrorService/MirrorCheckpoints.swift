@@ -4,6 +4,7 @@ import MartletController
 import MartletLogStorage
 import MartletLogging
 import MartletMetadata
+import MartletMirrorController
 import MartletMirroring
 import MartletPartitions
 import MartletReplication

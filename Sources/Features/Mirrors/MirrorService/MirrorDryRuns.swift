@@ -2,6 +2,8 @@ import MartletBrokerCore
 import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletMetadata
+import MartletMirrorController
 import MartletMirroring
 
 /// The callbacks that the `MirrorReconciler` of a dry run calls, once, instead of storing something or continuing.

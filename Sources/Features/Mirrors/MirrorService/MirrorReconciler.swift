@@ -8,6 +8,7 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLogging
 import MartletMetadata
+import MartletMirrorController
 import MartletMirroring
 import MartletPartitions
 import MartletRuntime

@@ -17,7 +17,7 @@ extension MirrorStatus {
         self.name = name
         // DESCRIBE on the cluster is enough to see a status, so it must not have the credentials for the source.
         let texts = image.mirrors.settings[name] ?? [:]
-        let shown = texts.filter { !MirrorSettings.isSecret($0.key) }.sorted { $0.key < $1.key }
+        let shown = texts.filter { !MirrorsImage.isSecret($0.key) }.sorted { $0.key < $1.key }
         settings = shown.map { ManageMirrorsResponse.MirrorSetting(name: $0.key, valueBytes: Array($0.value.utf8)) }
 
         let reported = Self.partitionsReportedByLeaders(reports, in: image)

@@ -5,6 +5,7 @@ import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletMirrorController
 import MartletMirroring
 import MartletPartitions
 import MartletRuntime

@@ -4,6 +4,7 @@ import MartletController
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletMetadata
+import MartletMirrorController
 import MartletMirroring
 import MartletRegistryProtocol
 import MartletRegistryService

@@ -3,6 +3,7 @@ import MartletHTTPClient
 import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletMirroring
 import MartletPartitions
 import MartletRegistryService

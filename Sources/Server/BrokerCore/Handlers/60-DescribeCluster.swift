@@ -3,7 +3,6 @@ import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
-import MartletMirroring
 
 /// DescribeCluster, versions 0 to 2. Version 1 added the type of endpoint; 2 fenced brokers.
 enum DescribeClusterHandler {

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletKafkaMessages
 import MartletMetadata
+import MartletMirrorController
 import MartletMirroring
 import Testing
 

@@ -4,6 +4,7 @@ import MartletCollections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletMirrorController
 import MartletMirroring
 import Testing
 

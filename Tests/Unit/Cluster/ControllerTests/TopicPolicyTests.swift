@@ -4,6 +4,7 @@ import MartletConfiguration
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletMirrorController
 import MartletMirroring
 import MartletTestSupport
 import Testing

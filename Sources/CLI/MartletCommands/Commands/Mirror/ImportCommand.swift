@@ -4,6 +4,7 @@ import MartletCommandSession
 import MartletDiagnostics
 import MartletKafkaClientCore
 import MartletKafkaMessages
+import MartletMetadata
 import MartletMirrorTools
 import MartletMirroring
 import MartletPlainText

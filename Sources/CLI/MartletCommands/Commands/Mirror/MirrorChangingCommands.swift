@@ -2,6 +2,7 @@ import MartletAdminCore
 import MartletArgumentParsing
 import MartletCommandSession
 import MartletKafkaMessages
+import MartletMetadata
 import MartletMirrorTools
 import MartletMirroring
 import MartletPlainText

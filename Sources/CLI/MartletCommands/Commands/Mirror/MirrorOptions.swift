@@ -1,5 +1,6 @@
 import MartletArgumentParsing
 import MartletKafkaConnections
+import MartletMetadata
 import MartletMirrorTools
 import MartletMirroring
 

@@ -1,6 +1,7 @@
 import MartletAdminCore
 import MartletArgumentParsing
 import MartletCommandSession
+import MartletMetadata
 import MartletMirrorTools
 import MartletMirroring
 import MartletPlainText

@@ -1,6 +1,7 @@
 import MartletArgumentParsing
 import MartletCommandSession
 import MartletKafkaConnections
+import MartletMetadata
 import MartletMirroring
 import MartletSchemaClient
 

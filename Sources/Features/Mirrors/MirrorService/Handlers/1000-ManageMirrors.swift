@@ -5,6 +5,7 @@ import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletMirrorController
 import MartletMirroring
 
 /// ManageMirrors, version 0: Martlet's own API for the commands of mirrors.

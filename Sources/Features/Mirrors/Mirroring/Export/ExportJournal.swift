@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletMetadata
 
 /// The tables of a mirror as the records of a compacted topic at the target.
 ///

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletMetadata
 import MartletMirroring
 import Testing
 

@@ -2,6 +2,7 @@ import MartletBugInjection
 import MartletBytes
 import MartletCollections
 import MartletConfiguration
+import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
@@ -114,7 +115,7 @@ private struct TopicAlignment {
         var topic = CreateTopicsRequest.CreatableTopic()
         (topic.name, topic.numPartitions) = (name, source.partitionCount)
         let factor = max(min(source.replicationFactor, brokers), controller.defaultReplicationFactor)
-        topic.replicationFactor = controller.topicPolicy.replicaCount(nearestTo: factor, of: name)
+        topic.replicationFactor = controller.allowedReplicaCount(nearestTo: factor, of: name)
         let wanted = mirroredSettings(of: source, replicationFactor: topic.replicationFactor)
         topic.configs = wanted.map { key, value in
             var config = CreateTopicsRequest.CreatableTopicConfig()

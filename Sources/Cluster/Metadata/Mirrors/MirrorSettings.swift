@@ -1,9 +1,9 @@
 import MartletConfiguration
-import MartletMetadata
+import MartletSASL
 
 /// A mirror's source, selection and state. The metadata stores these settings as strings.
 public struct MirrorSettings: Sendable, Equatable {
-    /// The keys, apart from those of Kafka's clients for security (`isOfSecurity`), and those with `topicPrefix`.
+    /// The keys, apart from those of Kafka's clients for security (`ClientProperty`), and those with `topicPrefix`.
     public enum Key: String, CaseIterable, Sendable {
         case source = "bootstrap.servers"
         case topics
@@ -100,7 +100,7 @@ public struct MirrorSettings: Sendable, Equatable {
 
     private static func check(_ key: String, _ value: String) throws(InvalidMirror) {
         // The other settings are in a mirror's status, where earlier versions read them as strings of the protocol.
-        let limit = isSecret(key) ? 256 << 10 : Int(Int16.max)
+        let limit = MirrorsImage.isSecret(key) ? 256 << 10 : Int(Int16.max)
         guard value.utf8.count <= limit else { throw InvalidMirror("\(key) is longer than \(limit) bytes") }
         if key.hasPrefix(topicPrefix) {
             guard let known = TopicKey(rawValue: String(key.dropFirst(topicPrefix.count))), known != .mirrorOrigins
@@ -108,7 +108,7 @@ public struct MirrorSettings: Sendable, Equatable {
                 throw InvalidMirror("topics have no setting \(key.dropFirst(topicPrefix.count))")
             }
             do { _ = try known.definition.parse(value) } catch { throw InvalidMirror(error.message) }
-        } else if isOfSecurity(key) {
+        } else if ClientProperty.isOfSecurity(key) {
             // Otherwise a principal that may create a mirror could send any file of a broker's machine to its own
             // server.
             guard !key.hasSuffix(".location"), !(key.hasSuffix(".url") && !value.hasPrefix("http")) else {
@@ -119,18 +119,10 @@ public struct MirrorSettings: Sendable, Equatable {
         }
     }
 
-    /// Whether Kafka's clients have the key for TLS or the login.
-    public static func isOfSecurity(_ key: String) -> Bool {
-        key == "security.protocol" || key.hasPrefix("ssl.") || key.hasPrefix("sasl.")
-    }
-
-    /// Whether the value is never shown again.
-    public static func isSecret(_ key: String) -> Bool { MirrorsImage.isSecret(key) }
-
     public subscript(key: Key) -> String? { texts[key.rawValue] }
 
     /// The properties for the connections to the source.
-    public var security: [String: String] { texts.filter { MirrorSettings.isOfSecurity($0.key) } }
+    public var security: [String: String] { texts.filter { ClientProperty.isOfSecurity($0.key) } }
 
     /// The settings of all mirrored topics that override the source's.
     public var topicOverrides: [String: String] {

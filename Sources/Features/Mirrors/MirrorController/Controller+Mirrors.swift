@@ -1,10 +1,12 @@
 import MartletBytes
 import MartletCollections
 import MartletConfiguration
+import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletMirroring
+import MartletSASL
 
 extension Controller {
     /// The most mirrors of a cluster. Each has connections to its source on every shard.
@@ -39,7 +41,7 @@ extension Controller {
                 if mirrored.isPromoted {
                     throw ControllerError(.policyViolation, "\(topic.name) is promoted, and not mirrored any more.")
                 }
-                try topicPolicy.check(.deletion, of: topic.name)
+                try checkPolicy(ofDeleting: topic.name)
                 return .topicRemoval(TopicRemovalRecord(topicId: topic.id))
             }
         case .delete:
@@ -105,16 +107,9 @@ extension Controller {
         }
         records += update.records + rules.sorted().flatMap { adopt(.acl($0)) }
         guard command.topics.isEmpty else { return records }
-        var ended = texts.filter { !MirrorSettings.isSecret($0.key) }
+        var ended = texts.filter { !MirrorsImage.isSecret($0.key) }
         ended[MirrorSettings.Key.state.rawValue] = MirrorSettings.State.promoted.rawValue
         return records + (ended == texts ? [] : [.mirror(.settings(mirror: command.name, ended))])
-    }
-
-    /// Makes a rule this cluster's own, so that no mirror changes or removes it. Empty unless it is mirrored.
-    func adopt(_ rule: MirroredRule) -> [MetadataRecord] {
-        let releases = image.mirrors.holders(of: rule).map { MirrorRecord.rule(mirror: $0, rule, isHeld: false) }
-        let origins: [MirrorRecord] = image.mirrors.origins(of: rule) == nil ? [] : [.ruleOrigins(rule, nil)]
-        return (releases + origins).map { .mirror($0) }
     }
 
     /// Stores the clusters that the schemas of a mirror have come through, before it mirrors them as they are.
@@ -134,16 +129,6 @@ extension Controller {
             throw ControllerError(.invalidRequest, "The mirror \(mirror) has no topic named \(missing).")
         }
         return all.filter { wanted.isEmpty || wanted.contains($0.topic.name) }
-    }
-
-    /// Whether a mirror would give a topic this name. Such a topic is not created on demand: a client that comes early would take the name.
-    func isKeptForMirror(_ name: String) -> Bool {
-        name != configuration.settings.auditTopic
-            && image.mirrors.settings.values.contains { texts in
-                guard let settings = try? MirrorSettings(texts), settings.state != .promoted else { return false }
-                return name.hasPrefix(settings.topics.prefix)
-                    && settings.topics.selects(String(name.dropFirst(settings.topics.prefix.count)))
-            }
     }
 
     /// Stores what the leaders of mirrored partitions have found. The notes of a leader that was replaced meanwhile are dropped.
@@ -185,9 +170,9 @@ extension MirrorCommand {
                 change.name == MirrorSettings.Key.schemas.rawValue && change.value?.hasPrefix("http") == true
             return moved.contains(change.name) && (isRegistry || change.name == MirrorSettings.Key.source.rawValue)
         }
-        if settings.contains(where: { MirrorSettings.isOfSecurity($0.name) }) {
-            changed = changed.filter { !MirrorSettings.isOfSecurity($0.key) }
-        } else if hasNewAddress, texts.keys.contains(where: MirrorSettings.isOfSecurity) {
+        if settings.contains(where: { ClientProperty.isOfSecurity($0.name) }) {
+            changed = changed.filter { !ClientProperty.isOfSecurity($0.key) }
+        } else if hasNewAddress, texts.keys.contains(where: ClientProperty.isOfSecurity) {
             throw ControllerError(
                 .invalidConfig, "With another address the settings for TLS and the login have to be given again.")
         }
@@ -206,14 +191,5 @@ extension MirrorCommand {
 extension ControllerError {
     public static func noMirror(_ name: String) -> ControllerError {
         ControllerError(.resourceNotFound, "There is no mirror named \(name).")
-    }
-
-    /// The refusal to delete a topic or to add partitions; nil unless the topic is mirrored and has not been promoted.
-    init?(changingMirrored topic: TopicImage, in image: ClusterImage) {
-        guard let mirrored = image.mirrors.topics[topic.id], !mirrored.isPromoted else { return nil }
-        self.init(
-            .policyViolation,
-            "\(topic.name) is mirrored, and follows its source until 'martlet mirror promote \(mirrored.mirror) \(topic.name)'."
-        )
     }
 }

@@ -1,4 +1,5 @@
 import MartletKafkaMessages
+import MartletMetadata
 
 /// A request about mirrors, from the command line or from another broker.
 public typealias MirrorCommand = ManageMirrorsRequest

@@ -1,5 +1,3 @@
-import MartletMetadata
-
 /// The ids of the clusters that a mirrored topic, rule or registry has come through, oldest first. Nothing is mirrored
 /// back to one of them, or two clusters that mirror each other would undo each other's changes.
 public struct Origins: Sendable, Equatable {
@@ -24,7 +22,7 @@ public struct Origins: Sendable, Equatable {
     public func adding(_ cluster: String) -> Origins { Origins(text + "," + cluster) }
 
     /// Of two ways by which the same thing has come, the shorter one counts.
-    static func shorter(_ left: Origins, _ right: Origins) -> Origins {
+    public static func shorter(_ left: Origins, _ right: Origins) -> Origins {
         (left.ids.count, left.text) <= (right.ids.count, right.text) ? left : right
     }
 }

@@ -1,5 +1,4 @@
 import MartletConfiguration
-import MartletMetadata
 
 /// Which topics of the source are mirrored, and their names in the target.
 public struct TopicSelection: Sendable, Equatable {

@@ -1,4 +1,4 @@
-import MartletMirroring
+import MartletMetadata
 import Testing
 
 struct TopicSelectionTests {

@@ -1,3 +1,4 @@
+import MartletController
 import MartletKafkaMessages
 import MartletMetadata
 import MartletMirroring
