@@ -32,7 +32,7 @@ HELM_VERSION := 4.2.0
 KUBERNETES_DOWNLOAD = $(DOWNLOADS)/kubernetes-$(KUBERNETES_VERSION)
 KUBERNETES_HOME ?= $(realpath $(KUBERNETES_DOWNLOAD))
 # Rolling upgrades are promised, and tested, from this commit on.
-EARLIER_COMMIT := 8023af66
+EARLIER_COMMIT := 27d7e6c9
 EARLIER_CHECKOUT := .build/earlier-$(EARLIER_COMMIT)
 EARLIER_RELEASE := $(EARLIER_CHECKOUT)/.build/release/martlet
 EARLIER_MARTLET ?= $(realpath $(EARLIER_RELEASE))

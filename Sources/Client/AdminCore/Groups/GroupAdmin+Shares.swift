@@ -9,10 +9,10 @@ package struct ShareProgress: Equatable, Sendable {
     package struct Lock: Equatable, Sendable {
         package let member: String
         package let offsets: ClosedRange<Int64>
-        /// 1 for the first delivery; nil if the leader is of an earlier build.
-        package let attempt: Int?
-        /// Until the lock ends; nil if the leader is of an earlier build.
-        package let remainingMs: Int64?
+        /// 1 for the first delivery.
+        package let attempt: Int
+        /// Until the lock ends.
+        package let remainingMs: Int64
     }
 
     /// A key whose records wait for one of them, in a group with an order.
@@ -215,8 +215,8 @@ extension ShareProgress.Lock {
     fileprivate init(_ holder: DescribeShareGroupOffsetsResponse.Holder) {
         member = holder.memberId
         offsets = holder.firstOffset...max(holder.firstOffset, holder.lastOffset)
-        attempt = holder.deliveryCount > 0 ? Int(holder.deliveryCount) : nil
-        remainingMs = holder.remainingMs < 0 ? nil : holder.remainingMs
+        attempt = Int(holder.deliveryCount)
+        remainingMs = max(holder.remainingMs, 0)
     }
 }
 

@@ -18,8 +18,8 @@ extension ShareProgress.Job: JSONRepresentable {
         JSON(members: [
             "offset": .integer(offset),
             "member": .string(lock.member),
-            "attempt": .nullable(lock.attempt),
-            "remainingMs": .nullable(lock.remainingMs),
+            "attempt": .integer(lock.attempt),
+            "remainingMs": .integer(lock.remainingMs),
             "key": .nullable(key.map { String(decoding: $0, as: UTF8.self) }),
         ])
     }
@@ -76,5 +76,5 @@ extension GroupAdmin {
 }
 
 extension ShareProgress.Lock {
-    package func ends(before other: Self) -> Bool { (remainingMs ?? .max) < (other.remainingMs ?? .max) }
+    package func ends(before other: Self) -> Bool { remainingMs < other.remainingMs }
 }

@@ -66,7 +66,7 @@ extension GroupReport {
         for (partition, job) in all {
             let cells = [
                 "\(partition)@\(job.offset)", job.key.map { String(decoding: $0, as: UTF8.self) },
-                job.lock.attempt.map(String.init), job.lock.remainingMs.map(Waiting.text), job.lock.member,
+                String(job.lock.attempt), Waiting.text(job.lock.remainingMs), job.lock.member,
             ]
             table.append(cells.map { $0 ?? "-" })
         }

@@ -7,7 +7,7 @@ import MartletKafkaProtocol
 /// Asks the members of streams groups for the descriptions of their topologies, and stores these (KIP-1331).
 ///
 /// Kafka hands a description to a plugin. Here it is a tagged field of the group's `GroupKindValue`. So it is replicated
-/// and loaded with its group, and an earlier version of Martlet that deletes the group deletes the description too.
+/// and loaded with its group, and deleted with it.
 struct TopologyDescriptionManager {
     /// Milliseconds that a member has to send the description, before the next one is asked.
     static let backoff: Int64 = 30_000
