@@ -256,13 +256,15 @@ let storageTargets: [Target] = [
 let clusterTargets: [Target] = [
     library("Cluster/MartletConfiguration", ["Cryptography", "RegularExpressions", "SASL", "TextFormats"]),
     tests("Cluster/MartletConfiguration", ["SASL", "TextFormats"]),
-    library("Cluster/Metadata", ["Bytes", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL"]),
-    tests("Cluster/Metadata", ["Bytes", "SASL"]),
+    library(
+        "Cluster/Metadata",
+        ["Bytes", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL", "TextFormats"]),
+    tests("Cluster/Metadata", ["Bytes", "MartletCollections", "MartletConfiguration", "SASL"]),
     library(
         "Cluster/Controller",
         [
             "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Metadata", "Networking", "RegularExpressions", "SASL", "TextFormats",
+            "MartletConfiguration", "Metadata", "Networking", "RegularExpressions", "SASL",
         ]),
     tests(
         "Cluster/Controller",

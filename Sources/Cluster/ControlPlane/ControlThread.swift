@@ -88,6 +88,7 @@ package final class ControlThread {
     private func bootstrap(_ completion: @escaping (Result<ControlThread, StartupError>) -> Void) {
         controllerEvents.bootstrap(isShared: cluster != nil) { [self] isStored in
             if isStored {
+                warnOfOldFormatLevel()
                 followChanges()
                 completion(.success(self))
             } else if cluster != nil {
@@ -96,6 +97,14 @@ package final class ControlThread {
                 completion(.failure(StartupError(.environment, "the metadata cannot be written")))
             }
         }
+    }
+
+    private func warnOfOldFormatLevel() {
+        guard proposals.follower.image.formatLevel < .newest else { return }
+        let feature = FormatLevel.feature
+        Logger(label: "controller").warning(
+            "safeguards that need newer formats are off: raise the format level once all brokers are to stay upgraded",
+            metadata: ["command": "martlet cluster set-features \(feature.name)=\(feature.maximum)"])
     }
 
     /// From now on logs each change and sends it to the shards. Called after the first records of a new cluster, which

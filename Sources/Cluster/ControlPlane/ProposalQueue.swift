@@ -129,7 +129,8 @@ final class ProposalQueue {
         let decision = decide(follower.image)
         guard follower.failure == nil else { return decision.conclude(decision.isIndependentOfLog) }
         isProposing = true
-        metadataLog.propose(decision.records, behind: follower.newestEntry, now: wallClock()) { [self] outcome in
+        let records = decision.records.storable(startingAt: follower.image.formatLevel)
+        metadataLog.propose(records, behind: follower.newestEntry, now: wallClock()) { [self] outcome in
             isProposing = false
             if outcome == .overtaken {
                 propose(decide)

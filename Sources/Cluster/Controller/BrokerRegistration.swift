@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletConfiguration
 import MartletMetadata
 
 /// The registration of a broker that starts, or that was fenced while it was running.
@@ -29,7 +30,7 @@ public struct BrokerRegistration: Sendable {
 
     public init(
         brokerId: NodeID, incarnationId: UUID, endpoints: [BrokerEndpoint], rack: String? = nil,
-        features: [SupportedFeature] = FinalizedFeatures.supported + [SettingAuthors.feature], logDirectories: [UUID]
+        features: [SupportedFeature] = FinalizedFeatures.supported, logDirectories: [UUID]
     ) {
         self.brokerId = brokerId
         self.incarnationId = incarnationId
@@ -40,10 +41,13 @@ public struct BrokerRegistration: Sendable {
         keepsReplicas = logDirectories
     }
 
-    func record(epoch: BrokerEpoch) -> MetadataRecord {
-        .brokerRegistration(
-            BrokerRegistrationRecord(
-                brokerId: brokerId, brokerEpoch: epoch, incarnationId: incarnationId, endpoints: endpoints, rack: rack,
-                features: features, logDirectories: logDirectories, isFenced: isFenced))
+    /// - Parameter configuration: that of the broker which registers.
+    func record(epoch: BrokerEpoch, configuration: BrokerConfiguration) -> MetadataRecord {
+        var record = BrokerRegistrationRecord(
+            brokerId: brokerId, brokerEpoch: epoch, incarnationId: incarnationId, endpoints: endpoints, rack: rack,
+            features: features, logDirectories: logDirectories, isFenced: isFenced)
+        record.protections = Set(configuration.protections)
+        record.hasBucket = configuration.remoteURL != nil
+        return .brokerRegistration(record)
     }
 }

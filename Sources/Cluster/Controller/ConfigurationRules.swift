@@ -24,7 +24,7 @@ struct ConfigurationRules {
             try controller.checkTiering(of: resource.name.text, from: before, to: after)
         case .broker: try checkBroker(resource, from: before, to: after)
         case .clientMetrics: try checkClientMetrics(resource.name.text, after)
-        case .group: try checkGroup(resource.name.text, after.filter { !SettingAuthors.isKey($0.key) })
+        case .group: try checkGroup(resource.name.text, after)
         }
     }
 

@@ -30,8 +30,7 @@ extension Controller {
         return result
     }
 
-    /// An older broker would never match a rule for a subnet, and so admit clients that the rule denies. The feature
-    /// level keeps such brokers out of the cluster.
+    /// As in Kafka, a rule for a subnet needs a level of `metadata.version` (KIP-1276).
     private func refusal(ofSubnetRule rule: AclBinding) -> ControllerError? {
         guard rule.hasMatchableHost else {
             return ControllerError(.invalidRequest, "A subnet has the form ADDRESS/LENGTH, as in 10.0.0.0/8.")

@@ -16,7 +16,7 @@ extension Controller {
     ) -> ControllerResult<IncrementalAlterConfigsResponse> {
         var result = ControllerResult(reply: IncrementalAlterConfigsResponse())
         var update = SettingsUpdate(self)
-        let author = storableAuthor(user)?.stored
+        let sender = storableSender(user)
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
         for resource in request.resources {
             let named = NamedResource(resource.resourceType, resource.resourceName)
@@ -25,7 +25,7 @@ extension Controller {
             }
             let failure = attempt(changes, of: named, repeated) { () throws(ControllerError) in
                 guard named.isLoggers else {
-                    try alter(named, by: changes, author: author, keepingOthers: true, in: &update)
+                    try alter(named, by: changes, sender: sender, keepingOthers: true, in: &update)
                     return
                 }
                 try named.checkNode(nodeId)
@@ -45,13 +45,13 @@ extension Controller {
     ) -> ControllerResult<AlterConfigsResponse> {
         var result = ControllerResult(reply: AlterConfigsResponse())
         var update = SettingsUpdate(self)
-        let author = storableAuthor(user)?.stored
+        let sender = storableSender(user)
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
         for resource in request.resources {
             let named = NamedResource(resource.resourceType, resource.resourceName)
             let changes = resource.configs.map { SettingChange(name: $0.name, operation: 0, value: $0.value) }
             let failure = attempt(changes, of: named, repeated) { () throws(ControllerError) in
-                try alter(named, by: changes, author: author, keepingOthers: false, in: &update)
+                try alter(named, by: changes, sender: sender, keepingOthers: false, in: &update)
             }
             result.reply.responses.append(.init(named, failure))
         }
@@ -75,20 +75,22 @@ extension Controller {
     }
 
     private func alter(
-        _ named: NamedResource, by changes: [SettingChange], author: String?, keepingOthers: Bool,
+        _ named: NamedResource, by changes: [SettingChange], sender: SettingAuthors.Sender?, keepingOthers: Bool,
         in update: inout SettingsUpdate
     ) throws(ControllerError) {
         let resource = try named.resource(nodeId, image)
         let before = image.configuration(of: resource)
         var after = keepingOthers ? before : [:]
         for change in changes { try change.apply(to: &after, of: resource.kind) }
+        var authors: [SettingAuthorRecord] = []
         if resource.kind == .group {
-            try SettingAuthors.refuseKeys(in: changes)
             // AlterConfigs has to repeat every setting that should stay, so that says nothing about its sender's intent.
             let repeated = keepingOthers ? changes.map(\.name) : []
-            SettingAuthors.record(author, in: &after, before: before, repeated: repeated)
+            authors = try SettingAuthors.records(
+                changing: resource.name, to: after, repeated: repeated, sender: sender, in: image)
         }
         try update.replace(resource, by: after)
+        update.add(authors)
     }
 }
 

@@ -30,17 +30,12 @@ public struct PointerCommit: Sendable {
 // MARK: - Turning the backup on and off
 
 extension ClusterImage {
-    /// The brokers that lack `martlet.remote.url`, or are of a version that could not read the records of a backup.
+    /// The brokers that lack `martlet.remote.url`.
     ///
-    /// - Parameters:
-    ///   - own: the broker that asks. If it is alone, other registrations remain from an earlier `node.id`.
-    ///   - version: the lowest version of `RemoteImage.feature` that counts.
-    public func brokersWithoutBackup(seenBy own: NodeID, version: Int16 = 1) -> [NodeID] {
+    /// - Parameter own: the broker that asks. If it is alone, other registrations remain from an earlier `node.id`.
+    public func brokersWithoutBackup(seenBy own: NodeID) -> [NodeID] {
         let members = brokers.values.filter { isShared || $0.id == own }
-        let lacking = members.filter { broker in
-            !broker.registration.features.contains { $0.name == RemoteImage.feature && $0.maximum >= version }
-        }
-        return lacking.map(\.id).sorted()
+        return members.filter { !$0.registration.hasBucket }.map(\.id).sorted()
     }
 }
 
@@ -60,7 +55,6 @@ extension Controller {
     /// - Parameter isForced: whether leaders that still recover from the bucket are to serve what they have. They first have
     ///   to abort their transactions and advance their logs, so the backup goes on and the caller has to ask again.
     public func disableBackup(isForced: Bool) -> ControllerResult<ControllerError?> {
-        // Earlier versions cannot read the record, so it is written only where a backup has been running.
         guard image.remote.store != nil else { return ControllerResult(reply: nil) }
         if let refusal = refusalOfEndingTieredStorage { return ControllerResult(reply: refusal) }
         let recovering = image.remote.recovering.count
@@ -98,15 +92,6 @@ extension Controller {
         guard let store = image.remote.store, configuration.remoteURL == nil else { return nil }
         return "this cluster keeps a backup in \(store.url): set martlet.remote.url. To end the backup, run "
             + "'martlet remote disable' before you remove that setting"
-    }
-
-    /// Adds the feature by which other brokers know that this one can take part in a backup.
-    func withBackupFeature(_ registration: BrokerRegistration) -> BrokerRegistration {
-        guard configuration.remoteURL != nil else { return registration }
-        var registration = registration
-        let feature = SupportedFeature(name: RemoteImage.feature, minimum: 0, maximum: RemoteImage.tieringVersion)
-        registration.features.append(feature)
-        return registration
     }
 }
 

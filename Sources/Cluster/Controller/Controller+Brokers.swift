@@ -11,7 +11,6 @@ extension Controller {
     public func registerBroker(
         _ registration: BrokerRegistration
     ) -> ControllerResult<Result<BrokerEpoch, ControllerError>> {
-        let registration = withBackupFeature(withProtections(registration))
         let epoch = BrokerEpoch(image.position.offset + 1)
         guard registration.isFenced else {
             return ControllerResult(records: registerAlone(registration, epoch), reply: .success(epoch))
@@ -21,7 +20,7 @@ extension Controller {
         } catch {
             return ControllerResult(reply: .failure(error))
         }
-        let record = registration.record(epoch: epoch)
+        let record = registration.record(epoch: epoch, configuration: configuration)
         let replicas = after([record]).replaceRun(of: registration, previous: image.brokers[registration.brokerId])
         return ControllerResult(records: [record] + replicas, reply: .success(epoch))
     }
@@ -111,7 +110,7 @@ extension Controller {
     /// The records of a broker that needs no other one to agree. One record raises the epochs of all its partitions.
     private func registerAlone(_ registration: BrokerRegistration, _ epoch: BrokerEpoch) -> [MetadataRecord] {
         let id = registration.brokerId
-        var records = [registration.record(epoch: epoch)]
+        var records = [registration.record(epoch: epoch, configuration: configuration)]
         let leads = image.topics.all.contains { $0.partitions.contains { $0.leader == id } }
         if leads { records.append(.leaderEpochRise(LeaderEpochRiseRecord(brokerId: id))) }
         let next = after(records)
@@ -137,7 +136,7 @@ extension Controller {
             throw ControllerError(
                 .invalidRegistration, "Broker \(other.id) is already registered with directory \(shared)")
         }
-        for (name, level) in image.features.sorted(by: { $0.key < $1.key }) where level > 0 {
+        for (name, level) in image.featureLevels.sorted(by: { $0.key < $1.key }) {
             let supported = registration.features.first { $0.name == name }
             if let supported, (supported.minimum...max(supported.minimum, supported.maximum)).contains(level) {
                 continue

@@ -12,18 +12,9 @@ extension Controller {
         let mode = image.configuration(of: .allBrokers)[BrokerKeys.authorizerMode]
         return newestFirst.prefix(isAlone ? 1 : newestFirst.count).lazy.compactMap { broker in
             configuration.refusal(
-                ofDataWith: broker.registration.features.compactMap { Protection(rawValue: $0.name) }, storedMode: mode,
+                ofDataWith: Array(broker.registration.protections), storedMode: mode,
                 history: isAlone
                     ? "this data was secured in its last run" : "this cluster is secured at broker \(broker.id)")
         }.first
-    }
-
-    /// Adds this broker's protections. They are stored among its supported features, where earlier versions ignore them.
-    func withProtections(_ registration: BrokerRegistration) -> BrokerRegistration {
-        var registration = registration
-        registration.features += configuration.protections.map {
-            SupportedFeature(name: $0.rawValue, minimum: 0, maximum: 1)
-        }
-        return registration
     }
 }

@@ -28,10 +28,10 @@ extension Controller {
     private func obstacleToTiering(of topic: String) -> String? {
         if TopicName.isAlwaysBackedUp(topic) { return "The topic '\(topic)' cannot be tiered." }
         if image.remote.state == .disabled { return "Tiered storage needs the backup. Run 'martlet remote enable'." }
-        let lacking = image.brokersWithoutBackup(seenBy: nodeId, version: RemoteImage.tieringVersion)
+        let lacking = image.brokersWithoutBackup(seenBy: nodeId)
         guard !lacking.isEmpty else { return nil }
         let list = lacking.map(\.description).joined(separator: ", ")
-        return "These brokers lack martlet.remote.url, or their version has no tiered storage: \(list)."
+        return "These brokers lack martlet.remote.url: \(list)."
     }
 
     /// Why the backup cannot be disabled; nil if no topic is tiered.

@@ -53,7 +53,9 @@ extension Controller {
         guard (supported.minimum...supported.maximum).contains(wanted) else {
             return "\(here) only supports versions \(supported.minimum)-\(supported.maximum)"
         }
-        let present = image.features[name] ?? 0
+        let present = image.featureLevels[name] ?? 0
+        // The metadata log and the bucket keep what was written at the higher level.
+        if wanted < present, name == FormatLevel.feature.name { return "This feature cannot be downgraded." }
         if wanted < present {
             switch type {
             case .upgrade:
@@ -77,7 +79,7 @@ extension Controller {
     }
 
     /// Names a broker that does not support a level. Stopped brokers count too, because they could not register again.
-    func problemOfOtherBrokers(withLevel level: Int16, of name: String) -> String? {
+    private func problemOfOtherBrokers(withLevel level: Int16, of name: String) -> String? {
         // The other registrations of a broker that is alone remain from an earlier `node.id`.
         guard image.isShared else { return nil }
         for broker in image.brokers.values.sorted(by: { $0.id < $1.id }) {
@@ -91,8 +93,11 @@ extension Controller {
     }
 
     private func records(of update: UpdateFeaturesRequest.FeatureUpdateKey) -> [MetadataRecord] {
-        let (name, wanted, present) = (update.feature, update.maxVersionLevel, image.features[update.feature] ?? 0)
+        let name = update.feature
+        let wanted = update.maxVersionLevel
+        let present = image.featureLevels[name] ?? 0
         if wanted == present { return [] }
+        if name == FormatLevel.feature.name, let level = FormatLevel(rawValue: wanted) { return [.formatLevel(level)] }
         let record = MetadataRecord.featureLevel(FeatureLevelRecord(name: name, level: wanted))
         guard name == FinalizedFeatures.eligibleLeaderReplicas, present == 0 else { return [record] }
         return [record] + oneMinInSyncReplicas()

@@ -48,8 +48,11 @@ extension Controller {
     /// Creates `Accounts.secret`, unless it exists.
     public func createSecret(using random: inout some RandomNumberGenerator) -> ControllerResult<Void> {
         guard image.accounts.secret == nil else { return ControllerResult(reply: ()) }
-        return ControllerResult(
-            records: [.account(.secret((0...Accounts.secretBytes).map { _ in random.next() }))], reply: ())
+        return ControllerResult(records: [.account(.secretWithoutUsers(makeSecret(using: &random)))], reply: ())
+    }
+
+    private func makeSecret(using random: inout some RandomNumberGenerator) -> [UInt8] {
+        (0..<Accounts.secretBytes).map { _ in random.next() }
     }
 
     /// The records for `martlet.sasl.initial.credentials`; none if the cluster has ever had a user.
@@ -65,7 +68,7 @@ extension Controller {
     {
         var records = records
         if !image.accounts.hasHadUsers, !records.isEmpty {
-            let secret = image.accounts.secret?.dropLast() ?? (0..<Accounts.secretBytes).map { _ in random.next() }
+            let secret = image.accounts.secret ?? makeSecret(using: &random)
             records.append(.secret(secret))
         }
         return records.map { .account($0) }

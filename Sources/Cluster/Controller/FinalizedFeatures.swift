@@ -14,7 +14,7 @@ public enum FinalizedFeatures {
     /// Kafka's 4.4-IV2.
     static let newestMetadataVersion: Int16 = 33
 
-    /// These are the levels of Kafka 4.3. With higher ones, no broker of an earlier version could join the cluster.
+    /// These are the levels of Kafka 4.3. Its tools have no names for higher ones.
     public static let initial: [(name: String, level: Int16)] = [
         (metadataVersion, 30), (kraftVersion, 1), (eligibleLeaderReplicas, 1), (group, 1), (transaction, 2), (share, 1),
         (streams, 1),
@@ -29,6 +29,7 @@ public enum FinalizedFeatures {
         SupportedFeature(name: transaction, minimum: 0, maximum: 2),
         SupportedFeature(name: share, minimum: 0, maximum: 2),
         SupportedFeature(name: streams, minimum: 0, maximum: 1),
+        FormatLevel.feature,
     ]
 }
 
@@ -45,7 +46,8 @@ extension Controller {
     public func bootstrap(isShared: Bool = false, hasGrown: Bool = false) -> ControllerResult<Void> {
         var records: [MetadataRecord] = []
         if image.features.isEmpty {
-            records = FinalizedFeatures.initial.map { feature in
+            records.append(.formatLevel(.newest))
+            records += FinalizedFeatures.initial.map { feature in
                 .featureLevel(FeatureLevelRecord(name: feature.name, level: feature.level))
             }
             records += oneMinInSyncReplicas()

@@ -9,6 +9,7 @@ import MartletMetadata
 package struct SettingsUpdate {
     private let controller: Controller
     private var changes: [ConfigurationRecord] = []
+    private var authors: [SettingAuthorRecord] = []
     private var retention: RetentionCheck
     private var image: ClusterImage { controller.image }
 
@@ -33,10 +34,13 @@ package struct SettingsUpdate {
         changes.append(ConfigurationRecord(resource: resource, key: key, value: value))
     }
 
+    /// Stores the authors of settings that `replace` has accepted.
+    mutating func add(_ changedAuthors: [SettingAuthorRecord]) { authors += changedAuthors }
+
     /// The settings, and the changes of partitions that follow. If `min.insync.replicas` falls, the high watermark may advance
     /// again, and eligible leader replicas no longer have every record below it.
     package var records: [MetadataRecord] {
-        let records = changes.map(MetadataRecord.configuration)
+        let records = changes.map(MetadataRecord.configuration) + authors.map(MetadataRecord.settingAuthor)
         let keys = [TopicKey.minInSyncReplicas.name, TopicKey.uncleanLeaderElectionEnable.name]
         let resources = changes.filter { keys.contains($0.key) }.map(\.resource)
         guard !resources.isEmpty else { return records }

@@ -5,6 +5,8 @@ import MartletSASL
 public enum AccountRecord: Sendable, Equatable, CustomStringConvertible {
     /// Comes with the first user; see `Accounts.secret`.
     case secret([UInt8])
+    /// The secret of a cluster that has never had a user. It has `Accounts.secretBytes` bytes.
+    case secretWithoutUsers([UInt8])
     case credential(user: Name, ScramCredential)
     case credentialRemoval(user: Name, ScramMechanism)
     /// A new token, or one with another expiry.
@@ -14,7 +16,7 @@ public enum AccountRecord: Sendable, Equatable, CustomStringConvertible {
     /// Holds no secret.
     public var description: String {
         switch self {
-        case .secret: "prepare for users"
+        case .secret, .secretWithoutUsers: "prepare for users"
         case .credential(let user, let credential): "set \(credential.mechanism.sasl.rawValue) password of \(user)"
         case .credentialRemoval(let user, let mechanism): "delete \(mechanism.sasl.rawValue) password of \(user)"
         case .token(let token): "let delegation token \(token.id) of \(token.owner) last until \(token.expiryMs)"
@@ -26,7 +28,7 @@ public enum AccountRecord: Sendable, Equatable, CustomStringConvertible {
 extension AccountRecord {
     /// The first byte of the stored record.
     private enum Kind: UInt8 {
-        case secret, credential, credentialRemoval, token, tokenRemoval
+        case secret, credential, credentialRemoval, token, tokenRemoval, secretWithoutUsers
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -34,6 +36,10 @@ extension AccountRecord {
         case .secret(let secret):
             writer.write(Kind.secret.rawValue)
             writer.writeField(secret)
+        case .secretWithoutUsers(let secret):
+            precondition(secret.count == Accounts.secretBytes, "the secret is stored without its length")
+            writer.write(Kind.secretWithoutUsers.rawValue)
+            for byte in secret { writer.write(byte) }
         case .credential(let user, let credential):
             writer.write(Kind.credential.rawValue)
             writer.writeField(user.text)
@@ -64,6 +70,7 @@ extension AccountRecord {
     init(from cursor: inout ByteCursor) throws(DecodeError) {
         switch Kind(rawValue: try cursor.uint8()) {
         case .secret: self = .secret(try cursor.bytes(compact: true))
+        case .secretWithoutUsers: self = .secretWithoutUsers(Array(try cursor.take(Accounts.secretBytes)))
         case .credential: self = try .credential(user: Name(cursor.field()), cursor.credential())
         case .credentialRemoval: self = try .credentialRemoval(user: Name(cursor.field()), cursor.mechanism())
         case .token: self = .token(try cursor.token())

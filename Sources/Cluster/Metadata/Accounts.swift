@@ -8,16 +8,15 @@ public struct Accounts: Sendable, Equatable {
     public static let secretBytes = 32
 
     /// Random bytes from which the salts of unknown users and the key of the HTTP API are made. Nil until one of them is needed.
-    /// It has one byte more than `secretBytes` while there has never been a user; earlier versions can read that, but no new record.
     public private(set) var secret: [UInt8]?
+    /// It stays true when the last user is deleted, so that the initial users are not created again.
+    public private(set) var hasHadUsers = false
     /// Each user has at least one credential.
     public private(set) var users: PersistentMap<Name, [ScramMechanism: ScramCredential]> = [:]
     /// By their ids. Some may have expired.
     public private(set) var tokens: PersistentMap<Name, DelegationToken> = [:]
     /// How many credentials have each style.
     private var styles: [ScramMechanism: [ScramSalting.Style: Int]] = [.sha256: [:], .sha512: [:]]
-
-    public var hasHadUsers: Bool { secret.map { $0.count <= Self.secretBytes } ?? false }
 
     /// The user's credential, or else one that no password matches. Its salting looks like that of some real user, and is the
     /// same on every broker. It is made in both cases, so that they take the same time.
@@ -38,7 +37,12 @@ public struct Accounts: Sendable, Equatable {
 
     mutating func apply(_ record: AccountRecord) {
         switch record {
-        case .secret(let bytes): secret = bytes
+        case .secret(let bytes):
+            secret = bytes
+            hasHadUsers = true
+        case .secretWithoutUsers(let bytes):
+            secret = bytes
+            hasHadUsers = false
         case .credential(let user, let credential): set(credential, of: user, credential.mechanism)
         case .credentialRemoval(let user, let mechanism): set(nil, of: user, mechanism)
         case .token(let token): tokens[token.id] = token
@@ -59,7 +63,8 @@ public struct Accounts: Sendable, Equatable {
     }
 
     var snapshotRecords: [AccountRecord] {
-        var records: [AccountRecord] = secret.map { [.secret($0)] } ?? []
+        var records: [AccountRecord] = []
+        if let secret { records.append(hasHadUsers ? .secret(secret) : .secretWithoutUsers(secret)) }
         for (user, credentials) in users.sorted(by: { $0.key < $1.key }) {
             records += ScramMechanism.allCases.compactMap { credentials[$0] }.map { .credential(user: user, $0) }
         }

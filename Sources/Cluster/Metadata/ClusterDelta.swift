@@ -38,7 +38,7 @@ public struct ClusterDelta: Sendable {
     public private(set) var changedTopics: Set<UUID> = []
     /// Topics of `base` that were removed, with their names.
     public private(set) var removedTopics: [UUID: String] = [:]
-    /// Resources whose settings changed, including removed topics that had settings.
+    /// Resources whose settings or authors changed, including removed topics that had settings.
     public private(set) var changedConfigurations: Set<ConfigurationResource> = []
     public private(set) var changedBrokers: Set<NodeID> = []
     public private(set) var aclsChanged = false
@@ -113,9 +113,12 @@ public struct ClusterDelta: Sendable {
     private mutating func apply(_ record: MetadataRecord) throws(MetadataReplayError.Reason) {
         if case .partition(let record) = record { return try apply(record) }
         closeTopic()
-        switch record {
+        switch LevelZeroEncoding.decode(record) {
         case .featureLevel(let record):
             image.features[record.name] = record.level == 0 ? nil : record.level
+            featuresChanged = true
+        case .formatLevel(let level):
+            image.formatLevel = level
             featuresChanged = true
         case .brokerRegistration(let record):
             image.brokers[record.brokerId] = BrokerImage(registration: record)
@@ -136,6 +139,7 @@ public struct ClusterDelta: Sendable {
             if record.isRemoval { image.mirrors.removeOrigins(of: .acl(record.rule)) }
             aclsChanged = true
         case .configuration(let record): apply(record)
+        case .settingAuthor(let record): apply(record)
         case .producerIds(let record): image.nextProducerId = record.nextId
         case .clientQuota(let record): apply(record)
         case .account(let record): image.accounts.apply(record)
@@ -213,6 +217,13 @@ public struct ClusterDelta: Sendable {
         image.configurations[record.resource] = values.isEmpty ? nil : values
         changedConfigurations.insert(record.resource)
     }
+
+    private mutating func apply(_ record: SettingAuthorRecord) {
+        var authors = image.authors(ofGroup: record.group)
+        authors[record.setting] = record.author
+        image.settingAuthors[record.group] = authors.isEmpty ? nil : authors
+        changedConfigurations.insert(ConfigurationResource(kind: .group, name: record.group))
+    }
 }
 
 extension ClusterDelta {
@@ -249,13 +260,17 @@ extension ClusterDelta {
         for (resource, values) in image.configurations where base.configurations[resource] != values {
             changedConfigurations.insert(resource)
         }
+        let groups = base.settingAuthors.map(\.key) + image.settingAuthors.map(\.key)
+        for group in groups where base.settingAuthors[group] != image.settingAuthors[group] {
+            changedConfigurations.insert(ConfigurationResource(kind: .group, name: group))
+        }
         for id in Set(base.brokers.keys).union(image.brokers.keys) where base.brokers[id] != image.brokers[id] {
             changedBrokers.insert(id)
         }
         mirrorsChanged = base.mirrors != image.mirrors
         remoteChanged = base.remote != image.remote
         aclsChanged = base.acls != image.acls
-        featuresChanged = base.features != image.features
+        featuresChanged = base.featureLevels != image.featureLevels
         clientQuotasChanged = base.clientQuotas != image.clientQuotas
     }
 }

@@ -47,10 +47,14 @@ public struct ClusterImage: Sendable, Equatable {
     public internal(set) var remote = RemoteImage()
     /// Settings made at run time.
     public internal(set) var configurations: PersistentMap<ConfigurationResource, [String: String]> = [:]
+    /// By the names of the group and of the setting.
+    var settingAuthors: PersistentMap<Name, [String: SettingAuthor]> = [:]
     /// The quotas of clients, by Kafka's names of the quotas.
     public internal(set) var clientQuotas: PersistentMap<ClientQuotaEntity, [String: Double]> = [:]
-    /// The finalized level of each feature.
+    /// The finalized level of each of Kafka's features.
     public internal(set) var features: [String: Int16] = [:]
+    /// Which of Martlet's own formats may be written.
+    public internal(set) var formatLevel = FormatLevel.zero
     /// The first producer id that is not allocated yet.
     public internal(set) var nextProducerId: Int64 = 0
 
@@ -68,6 +72,13 @@ public struct ClusterImage: Sendable, Equatable {
     /// The level of `metadata.version` from which the host of an ACL may be a subnet: Kafka's 4.4-IV1 (KIP-1276).
     public static let metadataVersionForSubnets: Int16 = 32
 
+    /// The finalized levels above 0 by the names of their features, including the format level.
+    public var featureLevels: [String: Int16] {
+        var levels = features
+        levels[FormatLevel.feature.name] = formatLevel.rawValue
+        return levels.filter { $0.value > 0 }
+    }
+
     public var hasEligibleReplicas: Bool { (features[ClusterImage.eligibleReplicasFeature] ?? 0) > 0 }
 
     /// The broker that runs background maintenance, and that clients take for the controller: the one with the lowest
@@ -81,6 +92,9 @@ public struct ClusterImage: Sendable, Equatable {
     public func configuration(of resource: ConfigurationResource) -> [String: String] {
         configurations[resource] ?? [:]
     }
+
+    /// The authors of a group's settings, by the names of the settings. A setting that was removed may have one too.
+    public func authors(ofGroup group: Name) -> [String: SettingAuthor] { settingAuthors[group] ?? [:] }
 
     /// Resources that have settings made at run time, in no particular order.
     public var configuredResources: some Sequence<ConfigurationResource> { configurations.lazy.map(\.key) }
@@ -105,9 +119,11 @@ public struct ClusterImage: Sendable, Equatable {
         topicSettings(settings, brokerId: brokerId).live
     }
 
-    /// The records that turn an empty image into this one, in an order in which they can be replayed.
+    /// The records that turn an empty image into this one, in an order in which they can be replayed. They have the
+    /// forms in which the image's format level stores them.
     public func snapshotRecords() -> [MetadataRecord] {
         var records: [MetadataRecord] = []
+        if formatLevel > .zero { records.append(.formatLevel(formatLevel)) }
         for (name, level) in features.sorted(by: { $0.key < $1.key }) {
             records.append(.featureLevel(FeatureLevelRecord(name: name, level: level)))
         }
@@ -130,6 +146,11 @@ public struct ClusterImage: Sendable, Equatable {
                 records.append(.configuration(ConfigurationRecord(resource: resource, key: key, value: value)))
             }
         }
+        for (group, authors) in settingAuthors.sorted(by: { $0.key < $1.key }) {
+            for (setting, author) in authors.sorted(by: { $0.key < $1.key }) {
+                records.append(.settingAuthor(SettingAuthorRecord(group: group, setting: setting, author: author)))
+            }
+        }
         records += clientQuotaRecords()
         records += accounts.snapshotRecords.map { .account($0) }
         records += mirrors.snapshotRecords.map { .mirror($0) }
@@ -138,7 +159,7 @@ public struct ClusterImage: Sendable, Equatable {
             records.append(
                 .producerIds(ProducerIdsRecord(brokerId: .none, brokerEpoch: .unknown, nextId: nextProducerId)))
         }
-        return records
+        return records.storable(startingAt: formatLevel)
     }
 
     private func clientQuotaRecords() -> [MetadataRecord] {

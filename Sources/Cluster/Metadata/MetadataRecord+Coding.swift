@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletConfiguration
 
 /// The error for bytes that are not a metadata record of this version.
 public enum MetadataRecordError: Error, Equatable, Sendable {
@@ -16,6 +17,7 @@ private enum RecordType: UInt16 {
     case brokerRegistration = 2
     case brokerFencing = 3
     case brokerUnregistration = 4
+    case formatLevel = 5
     case topic = 10
     case partition = 11
     case topicRemoval = 12
@@ -23,6 +25,7 @@ private enum RecordType: UInt16 {
     case configuration = 20
     case producerIds = 21
     case clientQuota = 22
+    case settingAuthor = 23
     case acl = 30
     case account = 31
     case mirror = 40
@@ -30,7 +33,8 @@ private enum RecordType: UInt16 {
 
     var newestVersion: UInt8 {
         switch self {
-        case .brokerRegistration, .brokerFencing, .partition: 1
+        case .brokerRegistration: 2
+        case .brokerFencing, .partition: 1
         default: 0
         }
     }
@@ -47,6 +51,7 @@ extension MetadataRecord {
     private var recordType: RecordType {
         switch self {
         case .featureLevel: .featureLevel
+        case .formatLevel: .formatLevel
         case .brokerRegistration: .brokerRegistration
         case .brokerFencing: .brokerFencing
         case .brokerUnregistration: .brokerUnregistration
@@ -56,6 +61,7 @@ extension MetadataRecord {
         case .leaderEpochRise: .leaderEpochRise
         case .acl: .acl
         case .configuration: .configuration
+        case .settingAuthor: .settingAuthor
         case .producerIds: .producerIds
         case .clientQuota: .clientQuota
         case .account: .account
@@ -69,11 +75,10 @@ extension MetadataRecord {
 
     /// The version of the fields. It is stored between the type and the fields.
     ///
-    /// Version 1 has further fields after those of version 0. It is written only if one of them is set, so that earlier
-    /// programs can read the metadata of a cluster that does not need them.
+    /// Each version has further fields after those of the one before. It is written only if one of them is set.
     public var version: UInt8 {
         switch self {
-        case .brokerRegistration(let record): record.isStopping ? 1 : 0
+        case .brokerRegistration(let record): record.version
         case .brokerFencing(let record): record.isStopping ? 1 : 0
         case .partition(let record): record.state.hasOnlyFirstFields ? 0 : 1
         default: 0
@@ -91,6 +96,7 @@ extension MetadataRecord {
     public func encodeFields(into writer: inout ByteWriter) {
         switch self {
         case .featureLevel(let record): record.encode(into: &writer)
+        case .formatLevel(let level): writer.write(level.rawValue)
         case .brokerRegistration(let record): record.encode(into: &writer)
         case .brokerFencing(let record): record.encode(into: &writer)
         case .brokerUnregistration(let record): record.encode(into: &writer)
@@ -100,6 +106,7 @@ extension MetadataRecord {
         case .leaderEpochRise(let record): writer.write(record.brokerId.rawValue)
         case .acl(let record): record.encode(into: &writer)
         case .configuration(let record): record.encode(into: &writer)
+        case .settingAuthor(let record): record.encode(into: &writer)
         case .producerIds(let record): record.encode(into: &writer)
         case .clientQuota(let record): record.encode(into: &writer)
         case .account(let record): record.encode(into: &writer)
@@ -144,6 +151,7 @@ extension MetadataRecord {
     ) throws(DecodeError) -> MetadataRecord {
         switch type {
         case .featureLevel: .featureLevel(try FeatureLevelRecord(from: &cursor))
+        case .formatLevel: .formatLevel(try FormatLevel(from: &cursor))
         case .brokerRegistration: .brokerRegistration(try BrokerRegistrationRecord(version, from: &cursor))
         case .brokerFencing: .brokerFencing(try BrokerFencingRecord(version, from: &cursor))
         case .brokerUnregistration: .brokerUnregistration(try BrokerUnregistrationRecord(from: &cursor))
@@ -153,6 +161,7 @@ extension MetadataRecord {
         case .leaderEpochRise: .leaderEpochRise(LeaderEpochRiseRecord(brokerId: NodeID(try cursor.int32())))
         case .acl: .acl(try AclRecord(from: &cursor))
         case .configuration: .configuration(try ConfigurationRecord(from: &cursor))
+        case .settingAuthor: .settingAuthor(try SettingAuthorRecord(from: &cursor))
         case .producerIds: .producerIds(try ProducerIdsRecord(from: &cursor))
         case .clientQuota: .clientQuota(try ClientQuotaRecord(from: &cursor))
         case .account: .account(try AccountRecord(from: &cursor))
@@ -174,7 +183,19 @@ extension FeatureLevelRecord {
     }
 }
 
+extension FormatLevel {
+    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+        guard let level = FormatLevel(rawValue: try cursor.int16()) else { throw .unsupportedVersion }
+        self = level
+    }
+}
+
 extension BrokerRegistrationRecord {
+    fileprivate var version: UInt8 {
+        if hasBucket || !protections.isEmpty { return 2 }
+        return isStopping ? 1 : 0
+    }
+
     fileprivate func encode(into writer: inout ByteWriter) {
         writer.write(brokerId.rawValue)
         writer.write(brokerEpoch.rawValue)
@@ -196,7 +217,12 @@ extension BrokerRegistrationRecord {
         writer.writeUnsignedVarint(UInt32(logDirectories.count))
         for directory in logDirectories { writer.write(directory) }
         writer.write(isFenced)
-        if isStopping { writer.write(isStopping) }
+        guard version >= 1 else { return }
+        writer.write(isStopping)
+        guard version >= 2 else { return }
+        writer.writeUnsignedVarint(UInt32(protections.count))
+        for name in protections.map(\.rawValue).sorted() { writer.writeField(name) }
+        writer.write(hasBucket)
     }
 
     fileprivate init(_ version: UInt8, from cursor: inout ByteCursor) throws(DecodeError) {
@@ -214,7 +240,15 @@ extension BrokerRegistrationRecord {
         }
         logDirectories = try cursor.elements(minimumSize: 16) { cursor throws(DecodeError) in try cursor.uuid() }
         isFenced = try cursor.bool()
-        isStopping = version == 0 ? false : try cursor.bool()
+        guard version >= 1 else { return }
+        isStopping = try cursor.bool()
+        guard version >= 2 else { return }
+        let names = try cursor.elements(minimumSize: 1) { cursor throws(DecodeError) in try cursor.field() }
+        for name in names {
+            guard let protection = Protection(rawValue: name) else { throw .unsupportedVersion }
+            protections.insert(protection)
+        }
+        hasBucket = try cursor.bool()
     }
 }
 

@@ -1,8 +1,12 @@
 public import MartletBytes
+import MartletConfiguration
 
 /// A change of the cluster's metadata. The metadata log consists of these records, and an image is their result.
 public enum MetadataRecord: Sendable, Equatable {
     case featureLevel(FeatureLevelRecord)
+    /// The cluster's format level rises. This is no `featureLevel`, because a program that lacks the level must be unable
+    /// to read on. It would accept an unknown feature wherever no registration is checked, as on a broker that is alone.
+    case formatLevel(FormatLevel)
     case brokerRegistration(BrokerRegistrationRecord)
     case brokerFencing(BrokerFencingRecord)
     case brokerUnregistration(BrokerUnregistrationRecord)
@@ -12,6 +16,7 @@ public enum MetadataRecord: Sendable, Equatable {
     case leaderEpochRise(LeaderEpochRiseRecord)
     case acl(AclRecord)
     case configuration(ConfigurationRecord)
+    case settingAuthor(SettingAuthorRecord)
     case producerIds(ProducerIdsRecord)
     case clientQuota(ClientQuotaRecord)
     case account(AccountRecord)
@@ -45,6 +50,10 @@ public struct BrokerRegistrationRecord: Sendable, Equatable {
     public var isFenced: Bool
     /// A broker that is stopping keeps its connections, but gets no partition to lead and joins no in-sync replicas.
     public var isStopping = false
+    /// How the broker protects the data. No broker starts without a protection that a registered one has.
+    public var protections: Set<Protection> = []
+    /// Whether the broker has `martlet.remote.url`, so that it can take part in a backup.
+    public var hasBucket = false
 
     public init(
         brokerId: NodeID, brokerEpoch: BrokerEpoch, incarnationId: UUID, endpoints: [BrokerEndpoint], rack: String?,

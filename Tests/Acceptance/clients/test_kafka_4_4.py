@@ -313,12 +313,18 @@ def test_the_upgrade_of_features_lasts_and_can_be_taken_back(broker, peer):
 
 
 @pytest.mark.nightly
-def test_the_earlier_version_deletes_a_description_with_its_group(broker, peer):
-    member = StreamsMember(peer)
+def test_the_earlier_version_deletes_a_description_with_its_group(make_broker):
+    broker = make_broker(settings=SETTINGS)
+    present = broker.binary
+    broker.binary = need("EARLIER_MARTLET")
+    cli.call(broker.start(), "topic", "create", "lines", "--partitions", "2")
+
+    broker.binary = present
+    broker.restart_after_kill()
+    member = StreamsMember(hostile.Peer(broker))
     member.join()
     assert member.push(WORD_COUNT) == 0
     member.heartbeat(LEAVE)
-    present = broker.binary
 
     broker.binary = need("EARLIER_MARTLET")
     broker.restart_after_kill()

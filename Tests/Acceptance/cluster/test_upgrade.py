@@ -1,13 +1,16 @@
 """A cluster of an earlier version is upgraded one broker at a time while it serves, as docs/UPGRADES.md describes.
 
-EARLIER_MARTLET names the release of commit 8023af66, or of a later one.
+EARLIER_MARTLET names the release of commit 27d7e6c9, or of a later one that has no format level 1.
 """
 
 import random
+import subprocess
 
 import pytest
 
 from testkit import cli, clusters, history, mirrors, registries
+from testkit.backups import TIERED_ARGUMENTS, Backup, checkpoint
+from testkit.brokers import StartFailed
 from testkit.selection import SEED, need
 from testkit.waiting import wait_until
 from testkit.write_ahead_log import PARTITIONS, check_rounds, produce_until_logged
@@ -19,6 +22,26 @@ SETTINGS = registries.SETTINGS | {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
 }
+RAISE_FORMAT_LEVEL = ("cluster", "set-features", "martlet.format.version=1")
+UNREADABLE = "cannot be read"
+
+
+def restart_earlier(broker):
+    broker.binary = need("EARLIER_MARTLET")
+    broker.restart_after_kill()
+
+
+def restart_upgraded(broker):
+    del broker.binary
+    broker.restart_after_kill()
+
+
+def check_that_it_stays_secured(broker):
+    secured = broker.settings
+    broker.settings = {key: value for key, value in secured.items() if key != "authorizer.class.name"}
+    with pytest.raises(StartFailed, match="was secured"):
+        broker.restart_after_kill()
+    broker.settings = secured
 
 
 def use_every_feature(cluster, source, step):
@@ -49,18 +72,23 @@ def test_a_running_cluster_keeps_records_offsets_rights_schemas_and_its_mirror(t
                 broker.start()
                 cluster.heal()
                 use_every_feature(cluster, source, step)
+            cluster.call(*RAISE_FORMAT_LEVEL)
+            use_every_feature(cluster, source, 4)
         start, read = history.read_committed(cluster, "events")
         assert start == 0 and read
         written.check("events", read, start, is_compacted=False, has_all_tombstones=True)
         assert mirrors.batches(cluster.brokers, "mirrored") == mirrors.batches([source], "mirrored")
-        names = [f"step{step}node{node}" for step in range(4) for node in range(3)]
+        names = [f"step{step}node{node}" for step in range(5) for node in range(3)]
         for broker in cluster.brokers:
             wait_until(lambda: registries.Registry(broker).get("/subjects") == names, seconds=120)
             for listing in ("acl", "group"):
                 wait_until(lambda: all(name in cli.call(broker, listing, "list") for name in names), seconds=120)
 
 
-def test_the_earlier_version_opens_a_directory_after_a_crash_and_after_a_stop(broker):
+def test_the_earlier_version_opens_a_directory_after_a_crash_and_after_a_stop(make_broker):
+    broker = make_broker()
+    broker.binary = need("EARLIER_MARTLET")
+    restart_upgraded(broker.start())
     cli.call(broker, "topic", "create", "keyed", "--partitions", str(PARTITIONS))
     rounds = produce_until_logged(broker.address, broker)
     broker.kill()
@@ -73,3 +101,50 @@ def test_the_earlier_version_opens_a_directory_after_a_crash_and_after_a_stop(br
     assert broker.start().stop() == 0
     broker.binary = need("EARLIER_MARTLET")
     check_rounds(broker.start().address, rounds)
+
+
+def test_a_broker_can_go_back_until_the_format_level_rises(make_broker):
+    broker = make_broker(settings=SETTINGS)
+    broker.binary = need("EARLIER_MARTLET")
+    broker.start()
+    del broker.binary
+    check_that_it_stays_secured(broker)
+    assert broker.start().stop() == 0
+    broker.binary = need("EARLIER_MARTLET")
+    check_that_it_stays_secured(broker)
+
+    restart_upgraded(broker)
+    cli.call(broker, *RAISE_FORMAT_LEVEL)
+    with pytest.raises(StartFailed, match=UNREADABLE):
+        restart_earlier(broker)
+    del broker.binary
+    check_that_it_stays_secured(broker)
+    broker.start()
+
+
+def test_the_format_level_waits_for_a_stopped_broker_and_keeps_the_earlier_version_out(tmp_path):
+    backup = Backup.in_directory(tmp_path / "bucket")
+    cluster = clusters.Cluster(tmp_path, SETTINGS | backup.settings)
+    for broker in cluster.brokers:
+        broker.binary = need("EARLIER_MARTLET")
+    first, _, last = cluster.brokers
+    with cluster:
+        cluster.call("topic", "create", "events")
+        for broker in cluster.brokers:
+            restart_upgraded(broker)
+            cluster.heal()
+        restart_earlier(last)
+        cluster.heal()
+        cli.call(last, "config", "set", *TIERED_ARGUMENTS, "--topic", "events")
+        checkpoint(cluster)
+        subprocess.run([last.binary, "remote", "verify", backup.url], check=True)
+
+        assert last.stop() == 0
+        assert "Broker 3 does not support" in cli.run(first, *RAISE_FORMAT_LEVEL, status=1).stderr
+        restart_upgraded(last)
+        assert last.stop() == 0
+        cli.call(first, *RAISE_FORMAT_LEVEL)
+        with pytest.raises(StartFailed, match=UNREADABLE):
+            restart_earlier(last)
+        restart_upgraded(last)
+        cluster.heal()

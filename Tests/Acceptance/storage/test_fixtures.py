@@ -8,7 +8,8 @@ import pytest
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-from testkit import fixtures, transactions, wire
+from testkit import cli, fixtures, transactions, wire
+from testkit.backups import Backup, checkpoint
 from testkit.record_batches import split_batches
 
 pytestmark = pytest.mark.martlet
@@ -79,3 +80,21 @@ def test_records_go_on_behind_the_old_ones(opened):
     for partition, rows in manifest["records"].items():
         assert found[partition][: len(rows)] == rows
         assert len(found[partition]) == len(rows) + (5 if partition.startswith(("codec-zstd", "shortened")) else 0)
+
+
+def test_the_formats_stay_until_their_level_is_raised(opened, tmp_path):
+    broker, _ = opened
+    backup = Backup.in_directory(tmp_path / "bucket")
+    broker.settings |= backup.settings
+    broker.restart_after_kill()
+
+    def newest_version_of_points():
+        checkpoint(broker)
+        return max(point.read_bytes()[4] for point in backup.folder.glob("*/points/*"))
+
+    assert newest_version_of_points() == 0
+    assert "cluster.format" in cli.run(broker, "doctor").stdout
+    cli.call(broker, "cluster", "set-features", "martlet.format.version=1")
+    broker.restart_after_kill()
+    assert newest_version_of_points() == 1
+    assert "cluster.format" not in cli.run(broker, "doctor").stdout

@@ -2,7 +2,6 @@ import MartletAuthorization
 import MartletBytes
 import MartletCollections
 import MartletMetadata
-import MartletTextFormats
 
 /// The sender of a request, kept for work that goes on after it. It has all that ACLs and quotas are looked up by.
 public struct ActingUser: Equatable, Sendable {
@@ -23,27 +22,16 @@ public struct ActingUser: Equatable, Sendable {
     /// Whether the user has been deleted since the request. The user's ACLs may still exist.
     public func isDeleted(from accounts: Accounts) -> Bool { hadCredentials && accounts.users[principal.name] == nil }
 
-    /// The text that the metadata has.
-    var stored: String {
-        let principals = [principal] + requester.groups
-        return JSON(members: [
-            "principals": .array(principals.map { .string($0.description) }),
-            "hosts": .array(requester.hosts.map { .string($0.text) }),
-            "clientId": .string(clientID.text),
-            "hadCredentials": .bool(hadCredentials),
-        ]).description
+    /// The user as the metadata has it.
+    var stored: SettingAuthor {
+        SettingAuthor(
+            principal: principal, groups: requester.groups, hosts: requester.hosts, clientID: clientID,
+            hadCredentials: hadCredentials)
     }
 
-    init?(stored: String) {
-        guard let json = try? JSON(Array(stored.utf8)), let names = json["principals"]?.elements,
-            let hosts = json["hosts"]?.elements?.compactMap(\.stringValue),
-            let clientID = json["clientId"]?.stringValue, let hadCredentials = json["hadCredentials"]?.boolValue
-        else { return nil }
-        let principals = names.compactMap(\.stringValue).compactMap { Principal($0) }
-        // No group may be dropped: an ACL may deny something to it.
-        guard let user = principals.first, principals.count == names.count else { return nil }
-        requester = Requester(user, groups: Array(principals.dropFirst()), hosts: hosts.map { Name($0) })
-        self.clientID = Name(clientID)
-        self.hadCredentials = hadCredentials
+    init(stored: SettingAuthor) {
+        requester = Requester(stored.principal, groups: stored.groups, hosts: stored.hosts)
+        clientID = stored.clientID
+        hadCredentials = stored.hadCredentials
     }
 }

@@ -1,3 +1,4 @@
+import MartletBytes
 import MartletConfiguration
 import MartletKafkaProtocol
 import MartletMetadata
@@ -10,8 +11,6 @@ import MartletMetadata
 /// 1. A user who may no longer read the topic sets a delay by which every record dies. The letters wait.
 /// 2. An administrator changes the delivery limit.
 /// 3. The records are copied for that user, with the administrator's permissions.
-///
-/// The authors are stored beside the group's settings, under keys that no request can read or change.
 public struct SettingAuthors: Sendable {
     /// A user, and the names of the settings of which the user is the author.
     public struct Author: Sendable {
@@ -19,10 +18,16 @@ public struct SettingAuthors: Sendable {
         public fileprivate(set) var settings: [String]
     }
 
-    /// A broker that knows authors has this in its registration.
-    public static let feature = SupportedFeature(name: "martlet.setting.authors", minimum: 0, maximum: 1)
+    /// The user who changes settings.
+    struct Sender {
+        let author: SettingAuthor
+        /// In bytes. It is measured once for all groups of a request.
+        let size: Int
+    }
 
-    private static let keyPrefix = "martlet.author.of."
+    /// The limit for one stored author. A token may name any number of groups.
+    private static let maximumAuthorBytes = TopicSettings.maximumLength
+
     private static let topicSetting = GroupSetting.errorsDeadletterqueueTopicName.name
     private static let settings: [String] = [
         topicSetting, GroupSetting.errorsDeadletterqueueCopyRecordEnable.name, GroupSetting.shareDelayMs.name,
@@ -32,16 +37,18 @@ public struct SettingAuthors: Sendable {
 
     /// The author of the dead-letter topic's name comes first.
     public private(set) var known: [Author] = []
-    /// The names of the settings that were made before an upgrade, or before the cluster had security.
+    /// The names of the settings that were made at format level 0, or before the cluster had security.
     public private(set) var settingsWithoutAuthor: [String] = []
 
-    /// - Parameter stored: all that the metadata has as the configuration of the group.
-    public init(in stored: [String: String]) {
+    public init(ofGroup group: Name, in image: ClusterImage) {
+        let values = image.configuration(of: ConfigurationResource(kind: .group, name: group))
+        let authors = image.authors(ofGroup: group)
         for setting in Self.settings {
-            guard let text = stored[Self.keyPrefix + setting], let user = ActingUser(stored: text) else {
-                if stored[setting] != nil { settingsWithoutAuthor.append(setting) }
+            guard let author = authors[setting] else {
+                if values[setting] != nil { settingsWithoutAuthor.append(setting) }
                 continue
             }
+            let user = ActingUser(stored: author)
             if let index = known.firstIndex(where: { $0.user == user }) {
                 known[index].settings.append(setting)
             } else {
@@ -50,43 +57,40 @@ public struct SettingAuthors: Sendable {
         }
     }
 
-    static func isKey(_ name: String) -> Bool { name.hasPrefix(keyPrefix) }
-
-    /// Adds the authors to the configuration that a request leaves a group with.
+    /// The changes of authors that follow from a request.
     ///
-    /// - Parameter author: the sender's `ActingUser.stored`, which is encoded once for all groups of the request.
-    /// - Parameter repeated: the settings that the user takes over even if their values stay the same.
-    static func record(
-        _ author: String?, in after: inout [String: String], before: [String: String], repeated: [String]
-    ) {
+    /// - Parameters:
+    ///   - after: the settings that the request leaves the group with.
+    ///   - repeated: the settings that the sender takes over even if their values stay the same.
+    static func records(
+        changing group: Name, to after: [String: String], repeated: [String], sender: Sender?, in image: ClusterImage
+    ) throws(ControllerError) -> [SettingAuthorRecord] {
+        let before = image.configuration(of: ConfigurationResource(kind: .group, name: group))
+        let previous = image.authors(ofGroup: group)
+        var next = previous
         for setting in settings {
-            let key = keyPrefix + setting
             if after[setting] == nil, after[topicSetting] == nil {
-                after[key] = nil
+                next[setting] = nil
             } else if after[setting] != before[setting] || repeated.contains(setting) {
+                if let sender, sender.size > maximumAuthorBytes {
+                    throw ControllerError(
+                        .invalidConfig, "The author of \(setting) is longer than \(maximumAuthorBytes) bytes")
+                }
                 // A removal has an author too. The records that died by the setting may still wait for their letters.
-                after[key] = author
-            } else {
-                after[key] = before[key]
+                next[setting] = sender?.author
             }
         }
-    }
-
-    static func refuseKeys(in changes: [SettingChange]) throws(ControllerError) {
-        for change in changes where isKey(change.name) {
-            throw ControllerError(.invalidConfig, "Only the cluster can change \(change.name).")
-        }
+        let changed = settings.filter { next[$0] != previous[$0] }
+        return changed.map { SettingAuthorRecord(group: group, setting: $0, author: next[$0]) }
     }
 }
 
 extension Controller {
-    /// Returns the user, unless a setting should be stored without its author.
-    func storableAuthor(_ user: ActingUser?) -> ActingUser? {
+    /// Returns the user as the sender of a request, unless a setting should be stored without its author.
+    func storableSender(_ user: ActingUser?) -> SettingAuthors.Sender? {
+        guard let author = user?.stored, image.formatLevel.hasSettingAuthors else { return nil }
         // ANONYMOUS would lose its permissions when the cluster is secured, and all dead letters would stop.
-        if user?.principal == .anonymous, !configuration.settings.hasAuthorizer { return nil }
-        // A broker of an earlier version would refuse every change of a group that has authors.
-        let feature = SettingAuthors.feature
-        guard problemOfOtherBrokers(withLevel: feature.maximum, of: feature.name) == nil else { return nil }
-        return user
+        if author.principal == .anonymous, !configuration.settings.hasAuthorizer { return nil }
+        return SettingAuthors.Sender(author: author, size: author.encodedSize)
     }
 }

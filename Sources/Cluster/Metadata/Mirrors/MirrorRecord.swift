@@ -32,11 +32,8 @@ public enum MirrorRecord: Sendable, Equatable {
 
 extension MirrorRecord {
     /// The first byte of the stored record.
-    ///
-    /// Origins have no kind of their own, at which brokers of earlier versions would stop during an upgrade. They are stored as records
-    /// that those ignore: as a `rule` of the mirror `/ORIGINS`, which is no valid name, and as a `topic` with the id zero.
     private enum Kind: UInt8 {
-        case settings, removal, topic, notes, rule
+        case settings, removal, topic, notes, rule, ruleOrigins, schemaOrigins
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -70,10 +67,13 @@ extension MirrorRecord {
             rule.encode(into: &writer)
             writer.write(isHeld)
         case .ruleOrigins(let rule, let origins):
-            MirrorRecord.rule(mirror: "/" + (origins ?? ""), rule, isHeld: origins != nil).encode(into: &writer)
+            writer.write(Kind.ruleOrigins.rawValue)
+            rule.encode(into: &writer)
+            writer.writeOptionalField(origins)
         case .schemaOrigins(let mirror, let origins):
-            MirrorRecord.topic(.zero, MirroredTopic(mirror: mirror, sourceName: origins, sourceID: .zero)).encode(
-                into: &writer)
+            writer.write(Kind.schemaOrigins.rawValue)
+            writer.writeField(mirror)
+            writer.writeField(origins)
         }
     }
 
@@ -91,15 +91,11 @@ extension MirrorRecord {
             var topic = try MirroredTopic(mirror: cursor.field(), sourceName: cursor.field(), sourceID: cursor.uuid())
             let count = try cursor.int32()
             topic.promotedPartitions = count < 0 ? nil : count
-            self = id.isZero ? .schemaOrigins(mirror: topic.mirror, topic.sourceName) : .topic(id, topic)
+            self = .topic(id, topic)
         case .notes: self = try .notes(cursor.uuid(), partition: cursor.int32(), MirroredPartitionState(from: &cursor))
-        case .rule:
-            let (mirror, rule, isHeld) = try (cursor.field(), MirroredRule(from: &cursor), cursor.bool())
-            if mirror.utf8.first == UInt8(ascii: "/") {
-                self = .ruleOrigins(rule, isHeld ? String(decoding: mirror.utf8.dropFirst(), as: UTF8.self) : nil)
-            } else {
-                self = .rule(mirror: mirror, rule, isHeld: isHeld)
-            }
+        case .rule: self = try .rule(mirror: cursor.field(), MirroredRule(from: &cursor), isHeld: cursor.bool())
+        case .ruleOrigins: self = try .ruleOrigins(MirroredRule(from: &cursor), cursor.optionalField())
+        case .schemaOrigins: self = try .schemaOrigins(mirror: cursor.field(), cursor.field())
         case nil: throw .unsupportedVersion
         }
     }

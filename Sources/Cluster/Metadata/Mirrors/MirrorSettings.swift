@@ -99,7 +99,7 @@ public struct MirrorSettings: Sendable, Equatable {
     }
 
     private static func check(_ key: String, _ value: String) throws(InvalidMirror) {
-        // The other settings are in a mirror's status, where earlier versions read them as strings of the protocol.
+        // The other settings are in a mirror's status, so they are limited like the strings of Kafka's protocol.
         let limit = MirrorsImage.isSecret(key) ? 256 << 10 : Int(Int16.max)
         guard value.utf8.count <= limit else { throw InvalidMirror("\(key) is longer than \(limit) bytes") }
         if key.hasPrefix(topicPrefix) {

@@ -41,10 +41,6 @@ public struct RemoteStore: Sendable, Equatable {
 
 /// What the metadata says about the backup in an object store.
 public struct RemoteImage: Sendable, Equatable {
-    /// The feature that a broker lists in its registration if it has `martlet.remote.url`.
-    public static let feature = "martlet.remote.version"
-    /// The version of that feature from which on a broker knows tiered topics.
-    public static let tieringVersion: Int16 = 2
     /// The most pointers in one record, which then has at most about 80 KB.
     public static let pointersPerRecord = 1_000
 
@@ -104,7 +100,7 @@ public struct RemoteImage: Sendable, Equatable {
         recovering[partition] = pointer.recovery == nil ? nil : pointer.size
     }
 
-    /// None for a cluster that never had a backup, so that earlier versions can read its snapshots.
+    /// None for a cluster that never had a backup.
     public var snapshotRecords: [RemoteRecord] {
         var records: [RemoteRecord] = []
         if state != .notStarted { records.append(.state(state)) }

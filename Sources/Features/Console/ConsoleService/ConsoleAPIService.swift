@@ -62,7 +62,7 @@ package final class ConsoleAPIService: ShardService {
         if let stored = shard.view.image.accounts.secret {
             // A configured key is mixed in, so that a copy of the metadata is not enough to forge tokens.
             let configuredKey = shard.view.configurationAtStart.sasl.delegationTokens.secretKey ?? []
-            return signer(for: Array(stored.prefix(Accounts.secretBytes)), configuredKey: configuredKey)
+            return signer(for: stored, configuredKey: configuredKey)
         }
         guard !policy.isSecured else { return nil }
         // An open cluster has nothing to protect. It needs no secret, so its console works while the metadata cannot

@@ -20,11 +20,16 @@ extension MetadataRecord {
         case .account(let record): record.description
         case .mirror(let record): record.summary(over: base)
         case .configuration(let record): record.auditText
+        case .settingAuthor(let record):
+            assignment(
+                "the author of \(record.setting)", to: record.author?.principal.description, of: "group \(record.group)"
+            )
         case .clientQuota(let record):
             assignment(
                 record.key, to: record.value?.description,
                 of: record.entity.parts.map { "\($0.kind.name) \($0.name ?? "(default)")" }.joined(separator: ", "))
         case .featureLevel(let record): "set feature \(record.name) to \(record.level)"
+        case .formatLevel(let level): "set feature \(FormatLevel.feature.name) to \(level.rawValue)"
         case .brokerUnregistration(let record): "unregister broker \(record.brokerId)"
         case .remote(.state(.disabled)): "disable the backup"
         case .remote(.state(.notStarted)): "enable the backup"

@@ -17,9 +17,14 @@ enum ApiVersionsHandler {
         context.session.usage.software =
             context.version >= 3 ? "\(body.clientSoftwareName) \(body.clientSoftwareVersion)" : nil
         let dispatch = context.shard.dispatch
-        let apis = body.clientSoftwareName == "martlet" ? dispatch.advertisedApis : dispatch.advertisedKafkaApis
+        let isMartlet = body.clientSoftwareName == "martlet"
+        let apis = isMartlet ? dispatch.advertisedApis : dispatch.advertisedKafkaApis
         var response = ApiVersionsResponse(apiKeys: apis)
         if context.version >= 3 { addFeatures(of: context.image, to: &response, version: context.version) }
+        if !isMartlet {
+            response.supportedFeatures.removeAll { $0.name == FormatLevel.feature.name }
+            response.finalizedFeatures.removeAll { $0.name == FormatLevel.feature.name }
+        }
         context.respond(response)
     }
 
@@ -51,7 +56,7 @@ enum ApiVersionsHandler {
                 .init(name: feature.name, minVersion: feature.minimum, maxVersion: feature.maximum))
         }
         response.finalizedFeaturesEpoch = image.position.offset
-        for (name, level) in image.features.sorted(by: { $0.key < $1.key }) where level > 0 {
+        for (name, level) in image.featureLevels.sorted(by: { $0.key < $1.key }) {
             response.finalizedFeatures.append(.init(name: name, maxVersionLevel: level, minVersionLevel: level))
         }
     }

@@ -115,13 +115,11 @@ import Testing
         #expect(cluster.image.remote.sortedPointers.isEmpty)
     }
 
-    /// A broker of an earlier version could not read the records.
     @Test func theBackupBeginsWhenEveryBrokerIsReady() throws {
-        var cluster = try TestCluster.shared(brokers: 0)
+        var cluster = try TestCluster.shared(brokers: 1, settings: [("martlet.remote.url", "s3://bucket")])
         let store = RemoteStore(id: Self.storeID, url: "s3://bucket", creationTime: 0)
-        let feature = SupportedFeature(name: RemoteImage.feature, minimum: 0, maximum: 1)
-        _ = try cluster.start(1) { $0.features = [feature] }
         #expect(cluster.controller.startBackup(in: store).reply)
+        cluster.controller = Controller(configuration: try TestCluster.configuration([]), image: cluster.image)
         _ = try cluster.start(2)
         #expect(cluster.image.brokersWithoutBackup(seenBy: 1) == [2])
         #expect(cluster.controller.startBackup(in: store).records.isEmpty)

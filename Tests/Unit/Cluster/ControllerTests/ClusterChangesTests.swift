@@ -30,7 +30,8 @@ import Testing
             ("no.such.feature", 1, 1), ("metadata.version", 9999, 1), ("metadata.version", 0, 3),
             ("metadata.version", 29, 1),
             ("metadata.version", 29, 3), ("metadata.version", -1, 1), ("metadata.version", 30, 9),
-            ("kraft.version", 0, 2),
+            ("kraft.version", 0, 2), ("martlet.format.version", 0, 2), ("martlet.format.version", 0, 3),
+            ("martlet.format.version", 99, 1),
             ("eligible.leader.replicas.version", 0, 1), ("group.version", 0, 1),
         ] as [(String, Int16, Int8)])
     func isRefused(_ name: String, _ level: Int16, _ type: Int8) throws {
@@ -55,6 +56,7 @@ import Testing
 
     @Test func anUpgradeWaitsForTheLastBrokerOfAnEarlierVersion() throws {
         var cluster = try TestCluster.shared(brokers: 2)
+        try cluster.resetFormatLevel()
         let earlier = FinalizedFeatures.initial.map { SupportedFeature(name: $0.name, minimum: 0, maximum: $0.level) }
         _ = try cluster.start(3) { $0.features = earlier }.get()
         let upgrade: [(String, Int16, Int8)] = [("metadata.version", 33, 1), ("share.version", 2, 1)]
@@ -64,6 +66,25 @@ import Testing
         #expect(try update(&cluster, upgrade).errorCode == .none)
         #expect(cluster.controller.image.features["share.version"] == 2)
         let late = try cluster.start(4) { $0.features = earlier }
+        #expect(throws: ControllerError.self) { try late.get() }
+    }
+
+    @Test func theFormatLevelWaitsForAStoppedBrokerAndThenKeepsEarlierOnesOut() throws {
+        var cluster = try TestCluster.shared(brokers: 2)
+        try cluster.resetFormatLevel()
+        #expect(cluster.controller.bootstrap(isShared: true).records.isEmpty)
+        let earlier = FinalizedFeatures.supported.filter { $0 != FormatLevel.feature }
+        _ = try cluster.start(3) { $0.features = earlier }.get()
+        #expect(cluster.image.brokers[3]?.isFenced == true)
+        let upgrade: [(String, Int16, Int8)] = [(FormatLevel.feature.name, 1, 1)]
+        #expect(
+            try update(&cluster, upgrade).errorMessage?.hasSuffix("Broker 3 does not support this feature.") == true)
+
+        _ = try cluster.start(3).get()
+        #expect(cluster.image.formatLevel == .zero)
+        #expect(try update(&cluster, upgrade).errorCode == .none)
+        #expect(cluster.image.formatLevel == .one)
+        let late = try cluster.start(3) { $0.features = earlier }
         #expect(throws: ControllerError.self) { try late.get() }
     }
 

@@ -74,6 +74,7 @@ import Testing
                 "transaction.version": 2, "share.version": 1, "streams.version": 1,
             ])
         #expect(image.configuration(of: .allBrokers) == ["min.insync.replicas": "2"])
+        #expect(image.formatLevel == .newest)
         #expect(cluster.controller.bootstrap().records.isEmpty)
         for feature in FinalizedFeatures.initial {
             let supported = try #require(FinalizedFeatures.supported.first { $0.name == feature.name })

@@ -15,7 +15,7 @@ import Testing
 
     init() throws { cluster = try TestCluster.shared(brokers: 2) }
 
-    private var authors: SettingAuthors { SettingAuthors(in: cluster.image.configuration(of: group)) }
+    private var authors: SettingAuthors { SettingAuthors(ofGroup: group.name, in: cluster.image) }
 
     private var settingsByUser: [String: [String]] {
         Dictionary(uniqueKeysWithValues: authors.known.map { ($0.user.principal.name.text, $0.settings) })
@@ -69,16 +69,18 @@ import Testing
         #expect(settingsByUser == ["eve": [topic], "admin": [delay]])
         try replace(by: [:], as: "eve")
         #expect(cluster.image.configuration(of: group).isEmpty)
+        #expect(cluster.image.authors(ofGroup: group.name).isEmpty)
     }
 
+    /// The key is the one under which format level 0 has the author.
     @Test mutating func noRequestChangesAnAuthor() throws {
         try set(topic, to: "dlq.jobs", as: "eve")
         let key = "martlet.author.of.\(topic)"
-        let forged = user("admin").stored
+        let forged = #"{"principals":["User:admin"],"hosts":[],"clientId":"","hadCredentials":false}"#
         try set(key, to: forged, as: "eve", expecting: .invalidConfig)
-        try set(key, to: nil, as: "eve", expecting: .invalidConfig)
+        try set(key, to: nil, as: "eve")
         try replace(by: [topic: "dlq.jobs", key: forged], as: "eve", expecting: .invalidConfig)
-        #expect(cluster.image.configuration(of: group)[key] == user("eve").stored)
+        #expect(authors.known.map(\.user) == [user("eve")])
     }
 
     @Test mutating func aClusterWithoutSecurityStoresNoAuthor() throws {
@@ -86,10 +88,18 @@ import Testing
         #expect(authors.settingsWithoutAuthor == [topic])
     }
 
-    @Test mutating func noAuthorIsStoredWhileABrokerHasAnEarlierVersion() throws {
+    @Test mutating func aRefusedChangeKeepsTheAuthor() throws {
+        try set(topic, to: "dlq.jobs", as: "eve")
+        try set(topic, to: "_invalid", as: "admin", expecting: .invalidConfig)
+        try set(topic, to: "dlq.jobs", as: String(repeating: "x", count: 40_000), expecting: .invalidConfig)
+        #expect(settingsByUser == ["eve": [topic]])
+    }
+
+    @Test mutating func noAuthorIsStoredAtFormatLevelZero() throws {
         try set(topic, to: "dlq.jobs", as: "admin")
-        _ = try cluster.start(3) { $0.features = FinalizedFeatures.supported }.get()
+        try cluster.resetFormatLevel()
         try set(topic, to: "dlq.other", as: "eve")
         #expect(cluster.image.configuration(of: group) == [topic: "dlq.other"])
+        #expect(cluster.image.authors(ofGroup: group.name).isEmpty)
     }
 }

@@ -27,6 +27,9 @@ extension TestCluster {
         try shared(racks: [String?](repeating: nil, count: brokers), settings: settings)
     }
 
+    /// Makes the metadata look as if an earlier version had created it.
+    mutating func resetFormatLevel() throws { try take([.formatLevel(.zero)]) }
+
     static func directory(of id: NodeID) -> UUID { UUID(high: 1, low: UInt64(id.rawValue)) }
 
     /// Registers a new run of a broker, which is fenced.

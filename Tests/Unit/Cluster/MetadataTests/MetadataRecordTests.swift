@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletConfiguration
 import MartletSASL
 import MartletTestSupport
 import Testing
@@ -24,6 +25,11 @@ import Testing
         .brokerFencing(BrokerFencingRecord(brokerId: 1, brokerEpoch: 7, isFenced: true)),
         .brokerFencing(BrokerFencingRecord(brokerId: 1, brokerEpoch: 7, isFenced: false, isStopping: true)),
         stoppingBroker,
+        protectedBroker,
+        .formatLevel(.one),
+        .settingAuthor(SettingAuthorRecord(group: "g", setting: "k", author: author)),
+        .settingAuthor(SettingAuthorRecord(group: "g", setting: "k", author: nil)),
+        .account(.secretWithoutUsers(Array(1...32))),
         .brokerUnregistration(BrokerUnregistrationRecord(brokerId: 1, brokerEpoch: 7)),
         .topic(TopicRecord(name: String(repeating: "x", count: 249), id: UUID(high: 5, low: 6))),
         .partition(
@@ -116,7 +122,7 @@ import Testing
         return PointerChange(PartitionKey(topicID: UUID(high: 7, low: 8), partition: 0), to: pointer)
     }
 
-    private static let copiedRule = MirroredRule.acl(
+    static let copiedRule = MirroredRule.acl(
         AclBinding(.allow, .user("u"), .read, ResourcePattern(.group, "g")))
 
     private static var fullNotes: MirroredPartitionState {
@@ -126,6 +132,19 @@ import Testing
             offset: 12, sourceEndOffset: -1, openTransactions: [.init(producerID: 3, producerEpoch: 4, firstOffset: 11)]
         )
         return notes
+    }
+
+    static let author = SettingAuthor(
+        principal: .user("u"), groups: [Principal(type: "Group", name: "t")], hosts: ["::1"], clientID: "c",
+        hadCredentials: true)
+
+    static var protectedBroker: MetadataRecord {
+        var record = BrokerRegistrationRecord(
+            brokerId: 1, brokerEpoch: 7, incarnationId: .zero, endpoints: [], rack: nil, features: [],
+            logDirectories: [], isFenced: false)
+        record.protections = [.authorizer, .authentication]
+        record.hasBucket = true
+        return .brokerRegistration(record)
     }
 
     private static var stoppingBroker: MetadataRecord {
@@ -163,12 +182,25 @@ import Testing
         #expect(records.flatMap { bytes(.remote($0)) }.count <= 2_500 * 35)
     }
 
-    /// Brokers of earlier versions ignore records about a mirror or a topic that does not exist.
-    @Test func originsAreStoredAsRecordsThatEarlierVersionsIgnore() {
-        let rule = MetadataRecordTests.copiedRule
-        #expect(bytes(.mirror(.ruleOrigins(rule, "a"))) == bytes(.mirror(.rule(mirror: "/a", rule, isHeld: true))))
-        let nothing = MirroredTopic(mirror: "m", sourceName: "a", sourceID: .zero)
-        #expect(bytes(.mirror(.schemaOrigins(mirror: "m", "a"))) == bytes(.mirror(.topic(.zero, nothing))))
+    @Test func theFormatOfLevelOneIsFixed() {
+        func text(_ text: String) -> [UInt8] { [UInt8(text.utf8.count + 1)] + Array(text.utf8) }
+        #expect(bytes(.formatLevel(.one)) == [0, 5, 0, 0, 1])
+        #expect(bytes(.mirror(.schemaOrigins(mirror: "m", "a"))) == [0, 40, 0, 6, 2, 0x6D, 2, 0x61])
+        #expect(bytes(.mirror(.ruleOrigins(Self.copiedRule, "a"))).starts(with: [0, 40, 0, 5]))
+        #expect(bytes(.account(.secretWithoutUsers(Array(1...32)))).starts(with: [0, 31, 0, 5, 1, 2]))
+
+        let author = SettingAuthorRecord(group: "g", setting: "k", author: Self.author)
+        let authorFields: [[UInt8]] = [
+            [0, 23, 0], text("g"), text("k"), [1], text("User:u"), [1], text("Group:t"), [1], text("::1"), text("c"),
+            [1],
+        ]
+        #expect(bytes(.settingAuthor(author)) == Array(authorFields.joined()))
+
+        let brokerFields: [[UInt8]] = [
+            [0, 2, 2], [0, 0, 0, 1], [0, 0, 0, 0, 0, 0, 0, 7], Array(repeating: 0, count: 22),
+            [2], text("martlet.authentication"), text("martlet.authorizer"), [1],
+        ]
+        #expect(bytes(Self.protectedBroker) == Array(brokerFields.joined()))
     }
 
     /// The format on disk is for good: these bytes were written by hand from the notation.
@@ -217,6 +249,10 @@ import Testing
     @Test func whatALaterVersionWroteIsRefused() {
         #expect(throws: MetadataRecordError.unknownType(999)) { try decode([3, 231, 0]) }
         #expect(throws: MetadataRecordError.unknownVersion(type: 12, version: 1)) { try decode([0, 12, 1]) }
+        let nextLevel = UInt8(FormatLevel.newest.rawValue + 1)
+        #expect(throws: MetadataRecordError.malformed(type: 5, .unsupportedVersion)) {
+            try decode([0, 5, 0, 0, nextLevel])
+        }
     }
 
     @Test func noBytesMakeItTrap() throws {

@@ -44,6 +44,15 @@ import Testing
         #expect(taken == [500, 510])
     }
 
+    @Test func recordsAreProposedInTheFormOfThePresentFormatLevel() {
+        let origins = MetadataRecord.mirror(.schemaOrigins(mirror: "m", "a"))
+        let oldForm = MetadataRecord.mirror(.topic(.zero, MirroredTopic(mirror: "m", sourceName: "a", sourceID: .zero)))
+        queue.add { _ in Decision(records: [origins]) { _ in } }
+        #expect(log.proposed.first?.records == [oldForm])
+        log.overtake([.formatLevel(.one)])
+        #expect(log.proposed.first?.records == [origins])
+    }
+
     @Test func whatIsNotStoredEndsNothing() {
         var outcomes: [Bool] = []
         for _ in 0..<3 { takeTen { _, isStored in outcomes.append(isStored) } }

@@ -10,9 +10,10 @@ struct ClusterSetFeaturesCommand: ParsableCommand {
             commandName: "set-features", abstract: "Raise or lower the levels of the cluster's features",
             discussion: """
                 'martlet cluster show' lists the features with their levels. A level can be raised once all brokers support \
-                it, and brokers that do not support it cannot join afterwards.
+                it, and brokers that do not support it cannot join afterwards. martlet.format.version cannot be lowered.
                 """,
             examples: [
+                Example("finish an upgrade of Martlet", "martlet cluster set-features martlet.format.version=1"),
                 Example("the levels of Kafka 4.4", "martlet cluster set-features metadata.version=33 share.version=2"),
                 Example(
                     "back to those of Kafka 4.3",

@@ -69,7 +69,7 @@ struct RestoredMetadata {
 
     // MARK: Brokers
 
-    /// A broker that has not started yet. It has the features of the old brokers, which include their protections: a
+    /// A broker that has not started yet. It has the features and the protections of the old brokers: a
     /// cluster that required logins must not come back open because a setting was forgotten.
     private func registration(of id: NodeID) -> MetadataRecord {
         let newestFirst = original.brokers.values.sorted { $0.epoch > $1.epoch }
@@ -77,10 +77,12 @@ struct RestoredMetadata {
         let members = original.isShared ? newestFirst : Array(newestFirst.prefix(1))
         var names: Set<String> = []
         let features = members.flatMap(\.registration.features).filter { names.insert($0.name).inserted }
-        return .brokerRegistration(
-            BrokerRegistrationRecord(
-                brokerId: id, brokerEpoch: 0, incarnationId: .zero, endpoints: [], rack: nil, features: features,
-                logDirectories: [], isFenced: true))
+        var record = BrokerRegistrationRecord(
+            brokerId: id, brokerEpoch: 0, incarnationId: .zero, endpoints: [], rack: nil, features: features,
+            logDirectories: [], isFenced: true)
+        record.protections = Set(members.flatMap(\.registration.protections))
+        record.hasBucket = members.contains { $0.registration.hasBucket }
+        return .brokerRegistration(record)
     }
 
     /// Settings of single brokers belong to the old machines. The cluster's defaults may need more brokers than there are

@@ -77,7 +77,7 @@ final class Round {
             // For a broker that is alone, other registrations remain from an earlier `node.id`.
             let brokers = image.brokers.values.filter { image.isShared ? !$0.isFenced : $0.id == driver.nodeID }
             participants = brokers.sorted { $0.id < $1.id }
-            takeCut()
+            takeCut(formatLevel: image.formatLevel)
         }
     }
 
@@ -90,12 +90,12 @@ final class Round {
     /// 1. Broker 1 reports `__transaction_state`, in which a transaction is ongoing.
     /// 2. The transaction commits, and its marker reaches a partition of broker 2, which reports only then.
     /// 3. A restore aborts the transaction in all other partitions.
-    private func takeCut() {
+    private func takeCut(formatLevel: FormatLevel) {
         askParticipants(to: .ping, timeoutMs: Self.shortTimeoutMs) { [self] responses in
             let haveAllResponded = responses.allSatisfy { $0.problem == nil }
             let responders = zip(participants, responses).filter { $1.problem == nil }
             participants = responders.map(\.0)
-            if responders.allSatisfy({ $1.retentionDefaults != nil }) {
+            if formatLevel.hasRetentionDefaults {
                 for (broker, response) in responders { retentionDefaults[broker.id] = response.retentionDefaults }
             }
             if haveAllResponded, !PlantedBug.cutWithoutFreeze.isOn { return freeze() }

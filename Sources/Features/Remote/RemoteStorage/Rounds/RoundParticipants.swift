@@ -45,7 +45,7 @@ public struct StepResponse: Sendable {
     public var cuts: [ReportedCut]
     /// After `upload`: see `Uploader.oldestRewriteRound`.
     public var oldestRewriteRound: Int64?
-    /// After `ping`; nil from a broker of an earlier version.
+    /// After `ping`. Every broker that supports format level 1 reports them.
     public var retentionDefaults: RetentionDefaults?
 
     public init(problem: String? = nil, cuts: [ReportedCut] = [], oldestRewriteRound: Int64? = nil) {

@@ -16,8 +16,7 @@ struct DeadLetterClearance {
     init(for partition: SharePartition, topic: String) {
         self.partition = partition
         route = DeadLetterAccess.Route(source: partition.hosted.id.topic, destination: topic)
-        let group = ConfigurationResource(kind: .group, name: partition.group)
-        authors = SettingAuthors(in: partition.environment.view.image.configuration(of: group))
+        authors = SettingAuthors(ofGroup: partition.group, in: partition.environment.view.image)
     }
 
     /// The users whose quotas the letters count against.

@@ -113,6 +113,13 @@ struct ClusterDiagnosisTests {
         ("error etcd.full", { $0.nodes[0].etcdProblems = [.nearlyFull, .full] }),
         ("error etcd.unfollowed", { $0.nodes[0].etcdProblems = [.notFollowed] }),
         ("warning cluster.versions", { $0.nodes[1].features = [feature(29)] }),
+        (
+            "warning cluster.format",
+            { facts in
+                let format = ClusterFeature(name: "martlet.format.version", level: nil, supported: 0...1)
+                for index in facts.nodes.indices { facts.nodes[index].features.append(format) }
+            }
+        ),
         ("error partitions.offline", { $0.partitions.withoutLeader = ["t-0"] }),
         ("error partitions.minimum", { $0.partitions.belowMinimum = ["t-0"] }),
         ("warning partitions.behind", { $0.partitions.behind = ["t-0"] }),

@@ -1,0 +1,42 @@
+/// Says which of Martlet's own formats a cluster may write, as `metadata.version` does for Kafka's (KIP-778).
+///
+/// | Level | What it adds |
+/// |---|---|
+/// | 0 | These are the formats of commit 27d7e6c9. |
+/// | 1 | The authors of a group's settings (`SettingAuthorRecord`). |
+/// | | The brokers' defaults of retention, in version 1 of a restore point. |
+/// | | A broker's protections and whether it has a bucket, in version 2 of its registration. |
+/// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |
+///
+/// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
+/// To change a format, add a level, a property that says from which level on it is written, and a row in docs/UPGRADES.md.
+public enum FormatLevel: Int16, Comparable, Sendable {
+    case zero = 0
+    case one = 1
+
+    public static let newest = FormatLevel.one
+
+    /// The name and the levels of the feature, for registrations, ApiVersions and UpdateFeatures.
+    public static let feature = SupportedFeature(name: "martlet.format.version", minimum: 0, maximum: newest.rawValue)
+
+    /// Whether the cluster stores who changes the settings of a group.
+    public var hasSettingAuthors: Bool { self >= .one }
+
+    /// Whether restore points include the brokers' defaults of retention.
+    public var hasRetentionDefaults: Bool { self >= .one }
+
+    public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
+}
+
+extension [MetadataRecord] {
+    /// The same changes, as records that every broker of the cluster can read.
+    ///
+    /// - Parameter initialLevel: the level before the first record. A record that raises it counts for those after it.
+    public func storable(startingAt initialLevel: FormatLevel) -> [MetadataRecord] {
+        var level = initialLevel
+        return map { record in
+            if case .formatLevel(let raised) = record { level = raised }
+            return level == .zero ? LevelZeroEncoding.encode(record) : record
+        }
+    }
+}
