@@ -132,7 +132,7 @@ clean: ## Remove what was built (never data)
 	rm -rf .build .venv
 
 # Rolling upgrades are promised, and tested, from this commit on.
-EARLIER_COMMIT := 8023af66
+EARLIER_COMMIT := 27d7e6c9
 EARLIER_CHECKOUT := .build/earlier-$(EARLIER_COMMIT)
 EARLIER_RELEASE := $(EARLIER_CHECKOUT)/.build/release/martlet
 EARLIER_MARTLET ?= $(realpath $(EARLIER_RELEASE))

@@ -39,7 +39,7 @@ let unoptimized: Set = [
 let optimizedForSize: Set = [
     "AdminCore", "AvroSchemas", "BalancerService", "Balancing", "ClientTelemetry", "ConsoleService", "ControlPlane",
     "Controller", "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages",
-    "KafkaToolSyntax", "KafkaTools",
+    "KafkaToolSyntax", "KafkaTools", "MirrorController",
     "LagHistory", "LagHistoryService", "Metadata", "MirrorTools", "Mirroring", "OTLPMetrics", "ProtobufSchemas",
     "RegistryProtocol", "RegistryService", "RemoteStorage", "SASL", "SchemaRegistry", "ServerAdmin",
     "TelemetryService",
@@ -259,19 +259,21 @@ let storageTargets: [Target] = [
 let clusterTargets: [Target] = [
     library("Cluster/MartletConfiguration", ["Cryptography", "RegularExpressions", "SASL", "TextFormats"]),
     tests("Cluster/MartletConfiguration", ["SASL", "TextFormats"]),
-    library("Cluster/Metadata", ["Bytes", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL"]),
-    tests("Cluster/Metadata", ["Bytes", "SASL"]),
+    library(
+        "Cluster/Metadata",
+        ["Bytes", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL", "TextFormats"]),
+    tests("Cluster/Metadata", ["Bytes", "MartletCollections", "MartletConfiguration", "SASL"]),
     library(
         "Cluster/Controller",
         [
             "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Metadata", "Mirroring", "Networking", "RegularExpressions", "SASL", "TextFormats",
+            "MartletConfiguration", "Metadata", "Networking", "RegularExpressions", "SASL",
         ]),
     tests(
         "Cluster/Controller",
         [
             "Authorization", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
-            "Metadata", "Mirroring",
+            "Metadata", "MirrorController", "Mirroring",
         ]),
     library("Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Files", "Metadata"]),
     tests(
@@ -287,7 +289,7 @@ let clusterTargets: [Target] = [
         [
             "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "EmbeddedStore", "EtcdGateway",
             "EtcdStore", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
-            "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Mirroring",
+            "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "Partitions", "Quotas", "Replication", "Runtime", "SASL", "TLS",
         ]),
 ]
@@ -307,7 +309,7 @@ let serverTargets: [Target] = [
             "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "HTTPServer", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "Kerberos", "KerberosPrincipals", "LogStorage", "MartletCollections",
             "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "Mirroring", "ObjectStorage", "Partitions", "Quotas", "Records",
+            "MartletMetrics", "Metadata", "ObjectStorage", "Partitions", "Quotas", "Records",
             "Replication", "Runtime",
             "SASL", "TLS", "TextFormats",
         ]),
@@ -412,12 +414,19 @@ let featuresTargets: [Target] = [
         ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
     tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaMessages", "KafkaProtocol", "Records"]),
     library(
+        "Features/Mirrors/MirrorController",
+        [
+            "BugInjection", "Bytes", "Controller", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration", "Metadata", "Mirroring", "SASL",
+        ]),
+    library(
         "Features/Mirrors/MirrorService",
         [
             "AdminCore", "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Coordination", "Files",
             "GroupCoordinator", "GroupService", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "Mirroring", "Partitions", "Records", "RegistryProtocol", "RegistryService",
+            "MartletMetrics", "Metadata", "MirrorController", "Mirroring", "Partitions", "Records", "RegistryProtocol",
+            "RegistryService",
             "Replication", "Runtime", "SASL", "SchemaRegistry", "ServerAdmin", "TextFormats",
         ]),
     library(
@@ -581,7 +590,7 @@ let cliTargets: [Target] = [
         "CLI/CommandSession",
         [
             "AdminCore", "ArgumentParsing", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
-            "Kerberos", "MartletConfiguration", "Mirroring", "PlainText", "Runtime", "SASL", "TLS", "TextFormats",
+            "Kerberos", "MartletConfiguration", "PlainText", "Runtime", "SASL", "TLS", "TextFormats",
         ]),
     library(
         "CLI/RecordStreams",
@@ -596,7 +605,7 @@ let cliTargets: [Target] = [
         "CLI/KafkaTools",
         [
             "AdminCore", "ArgumentParsing", "Authorization", "Bytes", "CommandSession", "KafkaClientCore",
-            "KafkaMessages", "KafkaProtocol", "KafkaToolSyntax", "MartletLogging", "Metadata", "Mirroring",
+            "KafkaMessages", "KafkaProtocol", "KafkaToolSyntax", "MartletLogging", "Metadata",
             "PlainText", "RecordStreams", "Records", "RegularExpressions", "Runtime", "SASL", "ServerAdmin",
             "ServerEnvironment", "TextFormats", "TopicRecords",
         ]),

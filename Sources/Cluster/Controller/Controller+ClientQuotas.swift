@@ -64,7 +64,9 @@ extension Controller {
     }
 
     /// Refuses a quota of another cluster that no request could set here.
-    func checkMirroredQuota(_ key: String, _ value: Double, of mirrored: ClientQuotaEntity) throws(ControllerError) {
+    package func checkMirroredQuota(_ key: String, _ value: Double, of mirrored: ClientQuotaEntity)
+        throws(ControllerError)
+    {
         let parts = mirrored.parts.map { part in
             AlterClientQuotasRequest.EntityData(entityType: part.kind.name, entityName: part.name?.text)
         }

@@ -5,6 +5,7 @@ import MartletEtcdModels
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletMirroring
 import MartletModelSupport
 import MartletRuntime
