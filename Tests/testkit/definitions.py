@@ -1,4 +1,4 @@
-"""Which fields each message has: according to our `Protocol/*.message`, or to the JSON files in Kafka's jars."""
+"""Which fields each message has: according to our `Protocol/*/*.message`, or to the JSON files in Kafka's jars."""
 
 import json
 import re
@@ -132,7 +132,7 @@ class Message:
 
 def own_messages():
     """The requests, responses and headers in the folder `Protocol`. Field names begin with a small letter."""
-    paths = sorted((ROOT / "Protocol").glob("*.message"))
+    paths = sorted((ROOT / "Protocol").glob("*/*.message"), key=lambda path: path.name)
     return [message for path in paths for message in _parse_file(path.read_text())]
 
 

@@ -10,14 +10,16 @@ struct DirectoryError: Error, CustomStringConvertible {
 
 /// The few file operations that the generator needs.
 enum Directory {
-    /// The files of a directory whose names end with `suffix`, by name (without the suffix).
-    static func read(_ path: String, suffix: String) throws(DirectoryError) -> [(name: String, text: String)] {
-        let names = try list(path).filter { $0.hasSuffix(suffix) }.sorted()
+    /// The message definitions in the folders of `path`, sorted by their names, which lack the suffix.
+    static func readDefinitions(in path: String) throws(DirectoryError) -> [(name: String, text: String)] {
+        let suffix = ".message"
         var files: [(name: String, text: String)] = []
-        for name in names {
-            files.append((String(name.dropLast(suffix.count)), try text(of: "\(path)/\(name)")))
+        for folder in ["Kafka", "Martlet", "Records"] {
+            for name in try list("\(path)/\(folder)") where name.hasSuffix(suffix) {
+                files.append((String(name.dropLast(suffix.count)), try text(of: "\(path)/\(folder)/\(name)")))
+            }
         }
-        return files
+        return files.sorted { $0.name < $1.name }
     }
 
     private static func list(_ path: String) throws(DirectoryError) -> [String] {

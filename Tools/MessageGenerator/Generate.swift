@@ -8,14 +8,14 @@ struct Generate {
         let package = arguments.count > 1 ? arguments[1] : "."
         let schemas = "\(package)/Protocol"
         do {
-            let files = try GeneratedFiles.make(from: Directory.read(schemas, suffix: ".message"))
+            let files = try GeneratedFiles.make(from: Directory.readDefinitions(in: schemas))
             for folder in Set(files.keys.compactMap { $0.split(separator: "/").dropLast().joined(separator: "/") }) {
                 try Directory.removeStale(in: "\(package)/\(folder)", keeping: files.keys.map { "\(package)/\($0)" })
             }
             for (path, text) in files { try Directory.write(text, to: "\(package)/\(path)") }
             print("\(files.count) files")
         } catch let error as SchemaError {
-            print("\(schemas)/\(error)")
+            print("\(schemas)/*/\(error)")
             exit(1)
         } catch {
             print(error)

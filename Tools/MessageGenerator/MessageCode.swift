@@ -2,7 +2,7 @@
 enum MessageCode {
     static func file(_ schema: Schema) -> String {
         var source = SourceText()
-        banner(of: "Protocol/\(schema.name).message", into: &source)
+        banner(of: "Protocol/*/\(schema.name).message", into: &source)
         source.line("import MartletBytes")
         if schema.module != "KafkaProtocol" { source.line("import MartletKafkaProtocol") }
         for message in schema.messages {

@@ -5,7 +5,7 @@ import Testing
 @testable import MartletMessageGenerator
 
 func readSchemas() throws -> [Schema] {
-    try Directory.read(packageFolder.appendingPathComponent("Protocol").path, suffix: ".message")
+    try Directory.readDefinitions(in: packageFolder.appendingPathComponent("Protocol").path)
         .map { try SchemaParser.parse($0.text, name: $0.name) }
 }
 
@@ -14,7 +14,7 @@ struct GeneratedFilesTests {
     @Test("The code in the repository is what the generator writes")
     func checkedIn() throws {
         let schemas = packageFolder.appendingPathComponent("Protocol").path
-        let files = try GeneratedFiles.make(from: Directory.read(schemas, suffix: ".message"))
+        let files = try GeneratedFiles.make(from: Directory.readDefinitions(in: schemas))
         #expect(files.count > 55)
         for (path, text) in files {
             let stored = try String(contentsOf: packageFolder.appendingPathComponent(path), encoding: .utf8)

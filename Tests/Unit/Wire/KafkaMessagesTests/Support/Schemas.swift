@@ -17,7 +17,7 @@ enum Schemas {
     private static let all: [Schema] = {
         let folder = packageFolder.appendingPathComponent("Protocol")
         do {
-            return try Directory.read(folder.path, suffix: ".message")
+            return try Directory.readDefinitions(in: folder.path)
                 .map { try SchemaParser.parse($0.text, name: $0.name) }
         } catch {
             fatalError("\(error)")
