@@ -22,7 +22,7 @@ let variant = Context.environment["MARTLET_BUILD"]
 /// The targets that the build of `make run` and `make test` optimizes, because they run for each record or request.
 /// The others compile in a quarter of the time without optimization.
 let optimizedInDevelopment: Set = [
-    "Authorization", "AvroSchemas", "Benchmarking", "BrokerCore", "BugInjection", "Bytes", "ConsoleService",
+    "Authorization", "AvroSchemas", "Benchmarking", "BrokerCore", "BugInjection", "Bytes", "Clocks", "ConsoleService",
     "Coordination", "DiskScheduler", "Files", "FilterLanguage", "GroupCoordinator", "GroupService", "JSONSchemas",
     "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
     "MartletMetrics", "Metadata", "Networking", "Partitions", "Quotas", "RecordStreams", "Records", "RegistryProtocol",
@@ -162,6 +162,8 @@ let systemTargets: [Target] = [
 let supportTargets: [Target] = [
     library("Support/Bytes"),
     tests("Support/Bytes"),
+    library("Support/Clocks"),
+    tests("Support/Clocks", ["Bytes"]),
     library("Support/MartletCollections"),
     tests("Support/MartletCollections"),
     library("Support/MartletLogging", ["CMartletLinux", "TextFormats"]),
@@ -178,7 +180,7 @@ let supportTargets: [Target] = [
     library("Support/BugInjection"),
     library("Support/Files", ["Bytes", "CMartletLinux"]),
     tests("Support/Files", ["Bytes", "SimulatedDisk"]),
-    library("Support/Networking", ["Bytes"]),
+    library("Support/Networking", ["Bytes", "Clocks"]),
     library("Support/POSIXEventLoop", ["Bytes", "MartletCollections", "Networking"]),
     library("Support/Runtime", ["Bytes", "CMartletLinux", "MartletCollections", "Networking"]),
     tests("Support/Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
@@ -274,7 +276,7 @@ let clusterTargets: [Target] = [
     tests("Cluster/EmbeddedStore", ["Bytes", "Files", "Metadata", "SimulatedDisk", "Simulator"]),
     library(
         "Cluster/EtcdStore",
-        ["BugInjection", "Bytes", "CMartletSystem", "Files", "MartletCollections", "Metadata", "SASL"]),
+        ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "MartletCollections", "Metadata", "SASL"]),
     tests("Cluster/EtcdStore", ["Bytes", "Files", "Metadata", "SASL", "Simulator"]),
     library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
     tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
@@ -371,7 +373,8 @@ let featuresTargets: [Target] = [
     library(
         "Features/Shares/ShareDelivery",
         [
-            "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
+            "BugInjection", "Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration",
             "Records", "TextFormats",
         ]),
     library(
@@ -416,7 +419,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Remote/RemoteStorage",
         [
-            "BugInjection", "Bytes", "Controller", "LogStorage", "MartletCollections", "MartletConfiguration",
+            "BugInjection", "Bytes", "Clocks", "Controller", "LogStorage", "MartletCollections", "MartletConfiguration",
             "Metadata", "ObjectStorage", "Records",
         ]),
     tests(

@@ -1,10 +1,10 @@
 import MartletBytes
+import MartletClocks
 import MartletMetadata
 
 /// Sends transactions that may be carried out more than once, and repeats them until etcd responds.
 final class RepeatingClient {
-    private static let firstWait: Int64 = 20
-    private static let longestWait: Int64 = 1_000
+    private static let backoff = Backoff(initial: .milliseconds(20), maximum: .seconds(1))
 
     let etcd: any EtcdClient
     let timers: any EtcdTimers
@@ -33,7 +33,7 @@ final class RepeatingClient {
         _ transaction: EtcdTransaction, attempts: Int = .max,
         completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void
     ) {
-        send(transaction, attemptsLeft: attempts, wait: RepeatingClient.firstWait, completion)
+        send(transaction, attempt: 1, of: attempts, completion)
     }
 
     /// A random time of at most `longest` milliseconds, and at least half of it, so that brokers do not repeat their
@@ -41,7 +41,7 @@ final class RepeatingClient {
     func spread(_ longest: Int64) -> Int64 { Int64.random(in: longest / 2...longest, using: &random) }
 
     private func send(
-        _ transaction: EtcdTransaction, attemptsLeft: Int, wait: Int64,
+        _ transaction: EtcdTransaction, attempt: Int, of attempts: Int,
         _ completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void
     ) {
         etcd.run(transaction) { [self] result in
@@ -52,12 +52,11 @@ final class RepeatingClient {
             }
             if case .tooLarge = error { return completion(result) }
             report(error)
-            guard attemptsLeft > 1 else { return completion(result) }
-            timers.schedule(afterMilliseconds: spread(wait)) { [self] in
+            guard attempt < attempts else { return completion(result) }
+            let wait = RepeatingClient.backoff.wait(afterFailures: attempt)
+            timers.schedule(afterMilliseconds: spread(wait.milliseconds)) { [self] in
                 guard !isClosed else { return }
-                send(
-                    transaction, attemptsLeft: attemptsLeft - 1, wait: min(wait * 2, RepeatingClient.longestWait),
-                    completion)
+                send(transaction, attempt: attempt + 1, of: attempts, completion)
             }
         }
     }

@@ -1,3 +1,5 @@
+@_exported import MartletClocks
+
 /// What clients need of an event loop. Only the loop's own thread may call it.
 ///
 /// A tick of a loop waits for events, handles them, runs the actions for the end of the tick, and then writes the output.

@@ -1,4 +1,5 @@
 public import MartletBytes
+import MartletClocks
 
 /// An open connection that carries frames. A frame is a length of 32 bits in network byte order, and that many bytes.
 public protocol FrameConnection: AnyObject {

@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// Judges from its connection to another broker whether that broker's process has ended.
 ///
 /// When a process ends, its machine closes the connection and refuses new ones at once. Any other failure may be the
@@ -23,8 +25,8 @@ struct PeerHealth {
     }
 
     struct Reaction: Equatable {
-        /// After how many milliseconds to connect again; nil while there is a connection.
-        var connectAfter: Int64?
+        /// After what time to connect again; nil while there is a connection.
+        var connectAfter: Interval?
         /// nil if nothing new is known.
         var judgement: Judgement?
     }
@@ -39,38 +41,33 @@ struct PeerHealth {
         case unreachable
     }
 
-    static let shortestWait: Int64 = 100
-    static let longestWait: Int64 = 1_000
+    static let shortestWait = Interval.milliseconds(100)
+    static let longestWait = Interval.seconds(1)
 
     private var state = State.unknown
     /// Whether the process may have ended a moment ago.
     var isInDoubt: Bool { state == .lost || state == .suspected || state == .unreachable }
-    private var wait = PeerHealth.shortestWait
+    private var backoff = Backoff(initial: PeerHealth.shortestWait, maximum: PeerHealth.longestWait)
 
     mutating func handle(_ event: Event) -> Reaction {
         let before = state
         switch event {
         case .opened:
             state = .connected
-            wait = PeerHealth.shortestWait
+            backoff.reset()
             return Reaction(judgement: before == .suspected ? .cleared : nil)
         case .closed:
             state = .lost
-            return Reaction(connectAfter: 0)
+            return Reaction(connectAfter: .zero)
         case .refused where before == .lost || before == .suspected:
             state = .suspected
-            return Reaction(connectAfter: pause(), judgement: .suspicious)
+            return Reaction(connectAfter: backoff.next(), judgement: .suspicious)
         case .refused:
             state = .unreachable
-            return Reaction(connectAfter: pause(), judgement: .unreachable)
+            return Reaction(connectAfter: backoff.next(), judgement: .unreachable)
         case .failed:
             state = .unknown
-            return Reaction(connectAfter: pause(), judgement: before == .suspected ? .cleared : nil)
+            return Reaction(connectAfter: backoff.next(), judgement: before == .suspected ? .cleared : nil)
         }
-    }
-
-    private mutating func pause() -> Int64 {
-        defer { wait = min(wait * 2, PeerHealth.longestWait) }
-        return wait
     }
 }

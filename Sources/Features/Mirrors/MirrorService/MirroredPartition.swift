@@ -36,7 +36,8 @@ final class MirroredPartition {
     /// The reason of the last failure; nil after a success.
     private(set) var problem: String?
     /// How many failures have followed the last success.
-    private(set) var failures = 0
+    var failures: Int { backoff.failures }
+    private var backoff = Backoff(initial: .milliseconds(20), maximum: .seconds(1))
     private(set) var retryAt = MonotonicTime(nanoseconds: 0)
 
     init(_ hosted: HostedPartition, topic: MirroredTopic, checkpoint: MirroredPartitionState) {
@@ -74,19 +75,16 @@ final class MirroredPartition {
         }
     }
 
-    /// Counts a failure. The source is checked again after a backoff, which doubles from 20 ms up to a second.
+    /// Counts a failure. The source is checked again after a backoff.
     func fail(_ reason: String, at now: MonotonicTime) {
         mirroring.distrust()
-        let doublings = min(failures, 6)
-        let backoffMs = min(Int64(20) << doublings, 1_000)
-        retryAt = now + .milliseconds(backoffMs)
+        retryAt = now + backoff.next()
         problem = reason
-        failures += 1
     }
 
     func clearFailures() {
         problem = nil
-        failures = 0
+        backoff.reset()
     }
 
     func logFields(_ rest: LogMetadata) -> LogMetadata {

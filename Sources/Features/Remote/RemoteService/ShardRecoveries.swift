@@ -10,8 +10,7 @@ import MartletRuntime
 /// The elected leaders of one shard that recover from the bucket. It repeats an attempt until its partition serves, or has
 /// another leader.
 final class ShardRecoveries {
-    private static let firstBackoff = Interval.milliseconds(250)
-    private static let longestBackoff = Interval.seconds(10)
+    private static let backoff = Backoff(initial: .milliseconds(250), maximum: .seconds(10))
 
     private struct Attempt {
         /// The worker names it in each call, so that an attempt that was replaced changes the log no more.
@@ -19,8 +18,8 @@ final class ShardRecoveries {
         let hosted: HostedPartition
         let partition: LedPartition
         let pointer: RemotePointer
-        /// The wait after this attempt.
-        let backoff: Interval
+        /// How many attempts in a row have failed before this one.
+        let earlierFailures: Int
     }
 
     private let view: ClusterView
@@ -48,7 +47,7 @@ final class ShardRecoveries {
         {
             return
         }
-        beginAttempt(for: hosted, backoff: Self.firstBackoff)
+        beginAttempt(for: hosted, earlierFailures: 0)
     }
 
     func end() {
@@ -64,12 +63,12 @@ final class ShardRecoveries {
         return attempt.hosted
     }
 
-    private func beginAttempt(for hosted: HostedPartition, backoff: Interval) {
+    private func beginAttempt(for hosted: HostedPartition, earlierFailures: Int) {
         guard !hasEnded else { return }
         nextNumber += 1
         let attempt = Attempt(
             number: nextNumber, hosted: hosted, partition: hosted.led, pointer: view.image.remote[hosted.key],
-            backoff: backoff)
+            earlierFailures: earlierFailures)
         attempts[hosted.key] = attempt
         let request = RemoteWorker.RecoveryRequest(
             partition: attempt.partition, attempt: attempt.number, pointer: attempt.pointer,
@@ -101,7 +100,8 @@ final class ShardRecoveries {
         case .success, .failure:
             break
         }
-        loop.schedule(after: attempt.hosted.recovery.isActive ? attempt.backoff : .zero) { [self] in retry(attempt) }
+        let wait = Self.backoff.wait(afterFailures: attempt.earlierFailures + 1)
+        loop.schedule(after: attempt.hosted.recovery.isActive ? wait : .zero) { [self] in retry(attempt) }
     }
 
     private func retry(_ attempt: Attempt) {
@@ -112,6 +112,6 @@ final class ShardRecoveries {
             failures[key] = nil
             return
         }
-        beginAttempt(for: attempt.hosted, backoff: min(attempt.backoff + attempt.backoff, Self.longestBackoff))
+        beginAttempt(for: attempt.hosted, earlierFailures: attempt.earlierFailures + 1)
     }
 }

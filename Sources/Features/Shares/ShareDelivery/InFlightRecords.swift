@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -350,7 +351,7 @@ public struct InFlightRecords: Equatable, Sendable {
         -> InFlightRange.State
     {
         guard range.deliveries < rules.deliveryLimit else { return .archiving(.deliveryLimit) }
-        let pause = delayMs ?? rules.pause(afterDeliveries: range.deliveries)
+        let pause = delayMs ?? rules.pause(afterDeliveries: range.deliveries).milliseconds
         return .available(from: now + pause)
     }
 

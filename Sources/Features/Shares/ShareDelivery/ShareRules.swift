@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletConfiguration
 
 /// The settings of one share group that concern deliveries. Times are in milliseconds.
@@ -36,9 +37,10 @@ public struct ShareRules: Sendable {
     }
 
     /// The pause before the next delivery. It doubles with each delivery, and is never shorter than the first.
-    func pause(afterDeliveries count: Int16) -> Int64 {
-        let doublings = min(max(count - 1, 0), 30)
-        return min(retryBackoff << doublings, max(maximumRetryBackoff, retryBackoff))
+    func pause(afterDeliveries count: Int16) -> Interval {
+        let backoff = Backoff(
+            initial: .milliseconds(retryBackoff), maximum: .milliseconds(max(maximumRetryBackoff, retryBackoff)))
+        return backoff.wait(afterFailures: Int(count))
     }
 
     /// How many records of a range go out together near the delivery limit, so that one bad record does not take

@@ -22,13 +22,13 @@ final class ProviderKeys {
     /// When the keys are read next; nil while they are being read.
     private var nextRead: (at: MonotonicTime, timer: DeadlineToken)?
     private var lastRead: MonotonicTime
-    /// The pause after the last read, if that has failed.
-    private var backoff: Interval?
+    private var backoff: Backoff
 
     init(_ source: SaslSettings.KeySource, loop: EventLoop, context: BrokerContext) {
         self.source = source
         self.loop = loop
         self.context = context
+        backoff = Backoff(initial: .milliseconds(source.backoffMs), maximum: .milliseconds(source.maximumBackoffMs))
         lastRead = loop.now
         read(by: loop.now)
     }
@@ -114,22 +114,23 @@ final class ProviderKeys {
     }
 
     private func finish(_ outcome: Result<JSONWebKeySet, any Error>) {
+        let wait: Interval
         switch outcome {
         case .success(let new):
-            if new != keys || backoff != nil {
+            if new != keys || backoff.failures > 0 {
                 log.info("read the keys of the OAuth provider", metadata: ["keys": .init(new.count)])
             }
             keys = new
-            backoff = nil
+            backoff.reset()
+            wait = .milliseconds(source.refreshMs)
         case .failure(let error):
-            if backoff == nil {
+            if backoff.failures == 0 {
                 log.warning("sasl.oauthbearer.jwks.endpoint.url cannot be read", metadata: ["error": "\(error)"])
             }
-            let doubled = if let backoff { backoff + backoff } else { Interval.milliseconds(source.backoffMs) }
-            backoff = min(doubled, .milliseconds(source.maximumBackoffMs))
+            wait = backoff.next()
         }
         lastRead = loop.now
-        read(by: loop.now + (backoff ?? .milliseconds(source.refreshMs)))
+        read(by: loop.now + wait)
         let waited = waiting
         waiting = []
         for completion in waited { completion(keys) }

@@ -165,7 +165,7 @@ struct FetchPlan {
     /// Backs off from fetching the partition.
     mutating func failed(_ key: PartitionKey, at now: MonotonicTime) -> Instruction {
         guard let known = partitions[key] else { return .nothing }
-        pause(key, until: now + backoff(after: known.failures))
+        pause(key, until: now + backoff.wait(afterFailures: known.failures + 1))
         partitions[key]?.failures = known.failures + 1
         return .wait(failures: known.failures + 1)
     }
@@ -178,10 +178,7 @@ struct FetchPlan {
         nextRetry = min(nextRetry, until)
     }
 
-    private func backoff(after failures: Int) -> Interval {
-        let doublings = Int64(min(failures, 16))
-        return min(.nanoseconds(FetchPlan.firstBackoff.nanoseconds << doublings), settings.maximumBackoff)
-    }
+    private var backoff: Backoff { Backoff(initial: FetchPlan.firstBackoff, maximum: settings.maximumBackoff) }
 
     private mutating func retry(at now: MonotonicTime) {
         guard now >= nextRetry else { return }
@@ -257,8 +254,8 @@ extension FetchPlan {
     mutating func requestFailed(at now: MonotonicTime) {
         requestState = .idle
         session.reset()
-        pausedUntil = now + backoff(after: failures)
         failures += 1
+        pausedUntil = now + backoff.wait(afterFailures: failures)
     }
 
     /// Handles a response without a top-level error. Call `handlePartition` next for each of its partitions.

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import Testing
 
 @testable import MartletBroker
@@ -28,7 +29,7 @@ import Testing
     @Test func attemptsAreMadeAtOnceAndThenLessOften() {
         var health = PeerHealth()
         let events: [PeerHealth.Event] = [.opened, .closed] + Array(repeating: .refused, count: 5)
-        let waits = events.map { health.handle($0).connectAfter }
+        let waits = events.map { health.handle($0).connectAfter?.milliseconds }
         #expect(waits == [nil, 0, 100, 200, 400, 800, 1_000])
     }
 

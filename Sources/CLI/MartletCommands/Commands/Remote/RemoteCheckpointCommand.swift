@@ -6,8 +6,7 @@ import MartletRuntime
 import MartletServerAdmin
 
 struct RemoteCheckpointCommand: ParsableCommand {
-    private static let firstBackoff = Interval.milliseconds(200)
-    private static let longestBackoff = Interval.seconds(5)
+    private static let backoff = Backoff(initial: .milliseconds(200), maximum: .seconds(5))
 
     static var configuration: CommandConfiguration {
         CommandConfiguration(
@@ -29,22 +28,23 @@ struct RemoteCheckpointCommand: ParsableCommand {
     func run() throws {
         try ClusterSession.run(connection) { session in
             let deadline = session.eventLoop.now + .seconds(Int64(retryFor))
-            runRound(session, deadline: deadline, backoff: Self.firstBackoff)
+            runRound(session, deadline: deadline, attempt: 1)
         }
     }
 
-    private func runRound(_ session: ClusterSession, deadline: MonotonicTime, backoff: Interval) {
+    private func runRound(_ session: ClusterSession, deadline: MonotonicTime, attempt: Int) {
         let ended = session.orFail { (status: ManageBackupResponse) in
             if status.isPointComplete {
                 session.write(output.choose("wrote the restore point \(status.point.printable)\n", object: status.json))
                 return session.finish()
             }
-            guard session.eventLoop.now + backoff < deadline else {
+            let wait = Self.backoff.wait(afterFailures: attempt)
+            guard session.eventLoop.now + wait < deadline else {
                 let reasons = status.problems + (status.recoveringPartitions > 0 ? [status.recoveryText] : [])
                 return session.refuse("the restore point is partial: \(reasons.joined(separator: "; "))", nil)
             }
-            session.eventLoop.schedule(after: backoff) {
-                runRound(session, deadline: deadline, backoff: min(backoff + backoff, Self.longestBackoff))
+            session.eventLoop.schedule(after: wait) {
+                runRound(session, deadline: deadline, attempt: attempt + 1)
             }
         }
         session.admin.backup.send(.checkpoint, completion: ended)

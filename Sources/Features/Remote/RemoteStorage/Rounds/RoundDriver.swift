@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletController
 import MartletMetadata
 
@@ -43,8 +44,9 @@ public final class RoundDriver {
     private var image = ClusterImage.empty
     private var isDriving = false
     private var isRoundRunning = false
-    /// It doubles with each round that gives no complete point, up to the interval.
-    private var retryDelayMs = RoundDriver.firstRoundDelayMs
+    /// Counts the rounds in a row that give no complete point.
+    private lazy var backoff = Backoff(
+        initial: .milliseconds(Self.firstRoundDelayMs), maximum: .milliseconds(parts.settings.intervalMs))
     /// Tells the newest timer from those that it has replaced.
     private var timerNumber = 0
     /// The requests for a round that begins after them.
@@ -123,12 +125,10 @@ public final class RoundDriver {
     /// double what a restore loses.
     private func takeDelay(after result: Result<RoundOutcome, RemoteError>) -> Int64 {
         if case .success(let outcome) = result, outcome.point.isComplete {
-            retryDelayMs = Self.firstRoundDelayMs
+            backoff.reset()
             return parts.settings.intervalMs
         }
-        let delayMs = min(retryDelayMs, parts.settings.intervalMs)
-        retryDelayMs = 2 * delayMs
-        return delayMs
+        return backoff.next().milliseconds
     }
 
     private func take(_ result: Result<RoundOutcome, RemoteError>) {

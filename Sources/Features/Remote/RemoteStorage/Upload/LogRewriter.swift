@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletLogStorage
 import MartletMetadata
 
@@ -24,13 +25,13 @@ struct Rewrite {
 final class LogRewriter {
     /// The wait after a failed rewrite lets compaction run. It doubles, because each attempt leaves garbage, and a log
     /// with corrupt records fails every time.
-    private static let backoffRangeMs: ClosedRange<Int64> = 15_000...3_600_000
+    private static let backoff = Backoff(initial: .seconds(15), maximum: .seconds(3_600))
 
     private enum State {
         case queued
         case running(round: Int64)
         case finished(Rewrite)
-        case backingOff(LedPartition, wasFullCopy: Bool, sinceMs: Int64, waitMs: Int64)
+        case backingOff(LedPartition, wasFullCopy: Bool, until: Int64, failures: Int)
     }
 
     private let logs: any LeaderLogs
@@ -50,25 +51,25 @@ final class LogRewriter {
 
     /// Begins a rewrite, unless the partition has one already.
     func begin(_ plan: RewritePlan, of partition: LedPartition, in store: StoreID) {
-        var backoffMs = Self.backoffRangeMs.lowerBound
+        var attempt = 1
         switch states[partition.key] {
         case .queued, .running, .finished:
             return
         // A full copy repairs what has made a merge fail, and must not wait for it.
-        case .backingOff(partition, let wasFullCopy, let sinceMs, let waitMs) where wasFullCopy || plan != .fullCopy:
-            guard bucket.environment.nowMs >= sinceMs + waitMs else { return }
-            backoffMs = min(2 * waitMs, Self.backoffRangeMs.upperBound)
+        case .backingOff(partition, let wasFullCopy, let end, let failures) where wasFullCopy || plan != .fullCopy:
+            guard bucket.environment.nowMs >= end else { return }
+            attempt = failures + 1
         case .backingOff, nil:
             break
         }
         states[partition.key] = .queued
         let queue = if case .merge = plan { merges } else { copies }
-        queue.add { [self, backoffMs] done in run(plan, of: partition, in: store, backoffMs: backoffMs, done: done) }
+        queue.add { [self, attempt] done in run(plan, of: partition, in: store, attempt: attempt, done: done) }
     }
 
-    /// - Parameter backoffMs: the wait before the next attempt, if this one fails.
+    /// - Parameter attempt: 1, plus the number of failures in a row before it.
     private func run(
-        _ plan: RewritePlan, of partition: LedPartition, in store: StoreID, backoffMs: Int64, done: @escaping () -> Void
+        _ plan: RewritePlan, of partition: LedPartition, in store: StoreID, attempt: Int, done: @escaping () -> Void
     ) {
         states[partition.key] = .running(round: currentRound)
         let writer = ObjectWriter(bucket: bucket, store: store, round: currentRound)
@@ -78,9 +79,10 @@ final class LogRewriter {
                 states[partition.key] = .finished(rewrite)
             case .failure(let error):
                 // A bucket that is away lets the rounds fail too, which then begin no rewrite.
-                let waitMs = error.isOfRequest ? Self.backoffRangeMs.lowerBound : backoffMs
+                let failures = error.isOfRequest ? 1 : attempt
+                let end = bucket.environment.nowMs + Self.backoff.wait(afterFailures: failures).milliseconds
                 states[partition.key] = .backingOff(
-                    partition, wasFullCopy: plan == .fullCopy, sinceMs: bucket.environment.nowMs, waitMs: waitMs)
+                    partition, wasFullCopy: plan == .fullCopy, until: end, failures: failures)
                 onFailure(partition.key, error)
             }
             done()
