@@ -166,7 +166,7 @@ let supportTargets: [Target] = [
     tests("Support/Clocks", ["Bytes"]),
     library("Support/MartletCollections"),
     tests("Support/MartletCollections"),
-    library("Support/MartletLogging", ["CMartletLinux", "TextFormats"]),
+    library("Support/MartletLogging", ["CMartletLinux", "Clocks", "TextFormats"]),
     tests("Support/MartletLogging"),
     library("Support/MartletMetrics"),
     tests("Support/MartletMetrics"),
@@ -211,12 +211,12 @@ let wireTargets: [Target] = [
         "Wire/KafkaMessages", ["Bytes", "CAllocations", "KafkaProtocol", "MessageCodecs", "MessageGenerator"],
         resources: [.copy("Resources/vectors.txt")]),
     library(
-        "Wire/Records", ["Bytes", "CLz4", "CMartletSystem", "CSnappy", "CZlib", "CZstd"],
+        "Wire/Records", ["Bytes", "CLz4", "CMartletSystem", "CSnappy", "CZlib", "CZstd", "Clocks"],
         links: [":libzstd.a", ":liblz4.a", ":libsnappy.a", ":libz.a", "stdc++"]),
     tests("Wire/Records", ["Bytes", "CAllocations", "CMartletSystem"], resources: [.copy("Interop")]),
-    library("Wire/SASL", ["Cryptography", "TextFormats"]),
+    library("Wire/SASL", ["Clocks", "Cryptography", "TextFormats"]),
     tests("Wire/SASL", ["TextFormats"]),
-    library("Wire/Kerberos", ["CKerberos", "POSIXEventLoop", "SASL"]),
+    library("Wire/Kerberos", ["CKerberos", "Clocks", "POSIXEventLoop", "SASL"]),
     library("Wire/KerberosPrincipals", ["RegularExpressions", "SASL"]),
     tests("Wire/KerberosPrincipals", ["SASL"]),
 ]
@@ -226,7 +226,8 @@ let storageTargets: [Target] = [
     library("Storage/WriteAheadLog", ["BugInjection", "Bytes", "Files", "Records"]),
     tests("Storage/WriteAheadLog", ["Bytes", "Files", "SimulatedDisk"]),
     library(
-        "Storage/LogStorage", ["BugInjection", "Bytes", "Files", "MartletCollections", "Records", "WriteAheadLog"]),
+        "Storage/LogStorage",
+        ["BugInjection", "Bytes", "Clocks", "Files", "MartletCollections", "Records", "WriteAheadLog"]),
     tests(
         "Storage/LogStorage",
         ["BugInjection", "Bytes", "Files", "Records", "SimulatedDisk", "Simulator", "WriteAheadLog"]),
@@ -238,7 +239,7 @@ let storageTargets: [Target] = [
         ]),
     tests(
         "Storage/DiskScheduler", ["Bytes", "Files", "LogStorage", "Records", "Runtime", "SimulatedDisk", "Simulator"]),
-    library("Storage/Replication", ["BugInjection", "Bytes", "LogStorage", "MartletCollections"]),
+    library("Storage/Replication", ["BugInjection", "Bytes", "Clocks", "LogStorage", "MartletCollections"]),
     tests("Storage/Replication", ["Bytes", "Records", "Simulator"]),
     library(
         "Storage/Partitions",
@@ -258,7 +259,8 @@ let storageTargets: [Target] = [
 let clusterTargets: [Target] = [
     library("Cluster/MartletConfiguration", ["Cryptography", "RegularExpressions", "SASL", "TextFormats"]),
     tests("Cluster/MartletConfiguration", ["SASL", "TextFormats"]),
-    library("Cluster/Metadata", ["Bytes", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL"]),
+    library(
+        "Cluster/Metadata", ["Bytes", "Clocks", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL"]),
     tests("Cluster/Metadata", ["Bytes", "SASL"]),
     library(
         "Cluster/Controller",
@@ -272,7 +274,7 @@ let clusterTargets: [Target] = [
             "Authorization", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
             "Metadata", "Mirroring", "Simulator",
         ]),
-    library("Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Files", "Metadata"]),
+    library("Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "Metadata"]),
     tests("Cluster/EmbeddedStore", ["Bytes", "Files", "Metadata", "SimulatedDisk", "Simulator"]),
     library(
         "Cluster/EtcdStore",
@@ -295,7 +297,7 @@ let serverTargets: [Target] = [
     library("Server/Authorization", ["Bytes", "KafkaMessages", "KafkaProtocol", "Metadata", "Networking"]),
     library("Server/Quotas", ["Bytes", "Metadata", "Networking"]),
     tests("Server/Quotas", ["Bytes", "Metadata"]),
-    library("Server/Coordination", ["Bytes", "KafkaProtocol", "MartletCollections"]),
+    library("Server/Coordination", ["Bytes", "Clocks", "KafkaProtocol", "MartletCollections"]),
     tests("Server/Coordination", ["Bytes", "KafkaProtocol"]),
     library(
         "Server/BrokerCore",
@@ -346,7 +348,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Groups/GroupCoordinator",
         [
-            "BugInjection", "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "LagHistory",
+            "BugInjection", "Bytes", "Clocks", "Coordination", "KafkaMessages", "KafkaProtocol", "LagHistory",
             "MartletCollections", "MartletConfiguration", "Metadata", "TextFormats",
         ]),
     tests(
@@ -389,7 +391,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Transactions/TransactionCoordinator",
         [
-            "BugInjection", "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "BugInjection", "Bytes", "Clocks", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "MartletConfiguration",
         ]),
     tests(
@@ -405,7 +407,7 @@ let featuresTargets: [Target] = [
         ]),
     library(
         "Features/Mirrors/Mirroring",
-        ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
+        ["Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
     tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaMessages", "KafkaProtocol", "Records"]),
     library(
         "Features/Mirrors/MirrorService",
@@ -444,7 +446,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Telemetry/ClientTelemetry",
         [
-            "Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "OTLPMetrics", "Records",
+            "Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "OTLPMetrics", "Records",
             "RegularExpressions",
         ]),
     tests(
@@ -533,7 +535,8 @@ let clientTargets: [Target] = [
             "Networking", "RegistryProtocol", "SASL", "SchemaClient", "SchemaCore", "TextFormats",
         ]),
     library(
-        "Client/MartletStreams", ["CSQLite", "KafkaClientCore", "MartletAdmin", "MartletClient", "MartletCollections"],
+        "Client/MartletStreams",
+        ["CSQLite", "Clocks", "KafkaClientCore", "MartletAdmin", "MartletClient", "MartletCollections"],
         links: [":libsqlite3.a", "m"]),
     tests("Client/MartletStreams", ["Bytes", "MartletAdmin", "MartletClient", "MartletTesting"]),
     library(
@@ -542,7 +545,9 @@ let clientTargets: [Target] = [
             "Bytes", "HTTPClient", "KafkaConnections", "PlainText", "RegistryProtocol", "Runtime", "SASL", "SchemaCore",
             "TLS", "TextFormats",
         ]),
-    library("Client/FilterLanguage", ["CMartletLinux", "PlainText", "Records", "RegularExpressions", "TextFormats"]),
+    library(
+        "Client/FilterLanguage",
+        ["CMartletLinux", "Clocks", "PlainText", "Records", "RegularExpressions", "TextFormats"]),
     tests("Client/FilterLanguage", ["Bytes", "Records"]),
     library(
         "Client/TopicRecords",
@@ -657,12 +662,12 @@ let toolTargets: [Target] = [
 let testTargets: [Target] = [
     .target(name: "CMartletAllocations", path: "Tests/Support/CAllocations"),
     .target(name: "CMartletThreadSanitizer", path: "Tests/Support/CThreadSanitizer"),
-    testSupport("Support/TestSupport", ["Bytes"]),
+    testSupport("Support/TestSupport", ["Bytes", "Clocks"]),
     testSupport("Support/SimulatedDisk", ["Bytes", "Files"], exclude: ["README.md"]),
     testSupport("Support/MessageCodecs", ["Bytes", "KafkaMessages", "KafkaProtocol"]),
     testSupport("Support/ReferenceKafka", ["MartletTesting", "TestSupport"]),
     testSupport("Support/ScriptedLinks", ["Bytes", "KafkaConnections", "Runtime"]),
-    testSupport("Support/Transcripts", ["Bytes", "Coordination", "KafkaProtocol"], exclude: ["README.md"]),
+    testSupport("Support/Transcripts", ["Bytes", "Clocks", "Coordination", "KafkaProtocol"], exclude: ["README.md"]),
     testSupport(
         "Simulator",
         [

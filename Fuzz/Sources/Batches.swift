@@ -1,9 +1,10 @@
 import MartletBytes
+import MartletClocks
 import MartletRecords
 
 /// A `records` field as a producer sends it: judged by the broker's rules, stamped, made anew and filtered.
 enum Batches {
-    private static let now: Int64 = 1_764_000_000_000
+    private static let now = WallTime(timestamp: 1_764_000_000_000)
 
     static func run(_ input: inout FuzzInput) {
         let choices = input.byte()
@@ -108,7 +109,7 @@ enum Batches {
         var filter = BatchFilter(maximumDecompressedSize: 1 << 20, scratch: Codecs.scratch)
         var position = 0
         let outcome = requireSuccess("an accepted batch cannot be filtered") {
-            try filter.filter(batch, horizon: .init(time: now, isWanted: true)) { _ in
+            try filter.filter(batch, horizon: .init(time: now.timestamp, isWanted: true)) { _ in
                 position += 1
                 return position % 2 == 1
             }

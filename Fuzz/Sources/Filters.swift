@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletRecords
 
 @testable import MartletFilterLanguage
@@ -14,7 +15,7 @@ enum Filters {
         let text = String(decoding: line, as: UTF8.self)
         let expression: FilterExpression
         do throws(FilterError) {
-            expression = try FilterExpression(text, nowMs: 1_800_000_000_000)
+            expression = try FilterExpression(text, now: WallTime(timestamp: 1_800_000_000_000))
         } catch {
             require(error.position.upperBound <= text.unicodeScalars.count, "an error lies outside of its filter")
             _ = error.excerpt(of: text)

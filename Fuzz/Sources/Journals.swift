@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletMetadata
 
@@ -9,7 +10,7 @@ import MartletMetadata
 /// An input is a byte of choices, then files: a byte for the kind, two for the length, the content. The name is the one
 /// that the header asks for.
 enum Journals {
-    private static let now: Int64 = 1_764_000_000_000
+    private static let now = WallTime(timestamp: 1_764_000_000_000)
 
     static func run(_ input: inout FuzzInput) {
         let choices = input.byte()

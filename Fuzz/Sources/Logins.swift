@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletSASL
 import MartletTextFormats
 
@@ -16,7 +17,7 @@ enum Logins {
         func identity(user: String, password: String) throws(SaslError) -> SaslIdentity { throw .wrongPassword }
 
         func identity(bearerToken: String) throws(SaslError) -> SaslIdentity {
-            try BearerRules().identity(token: bearerToken, keys: JSONWebKeySet(), nowMs: 0)
+            try BearerRules().identity(token: bearerToken, keys: JSONWebKeySet(), now: WallTime(timestamp: 0))
         }
 
         func accept(kerberosToken: [UInt8]) throws(SaslError) -> AcceptedTicket { throw .unknownUser }
@@ -43,9 +44,13 @@ enum Logins {
         (rules.audiences, rules.groupsClaim, rules.clockSkewSeconds) = (["a"], "realm.roles", 30)
         let keys = (try? JSONWebKeySet(input.part())) ?? JSONWebKeySet()
         let parts = [input.part(), input.part(), input.part()]
-        _ = try? rules.identity(token: parts.map { Base64.encode($0) }.joined(separator: "."), keys: keys, nowMs: 0)
-        _ = try? rules.forIDToken(clientID: "a", nonce: "n").identity(signedClaims: JSON(parts[1]), nowMs: 0)
-        guard let identity = try? rules.identity(signedClaims: JSON(parts[1]), nowMs: 0) else { return }
+        _ = try? rules.identity(
+            token: parts.map { Base64.encode($0) }.joined(separator: "."), keys: keys, now: WallTime(timestamp: 0))
+        _ = try? rules.forIDToken(clientID: "a", nonce: "n").identity(
+            signedClaims: JSON(parts[1]), now: WallTime(timestamp: 0))
+        guard let identity = try? rules.identity(signedClaims: JSON(parts[1]), now: WallTime(timestamp: 0)) else {
+            return
+        }
         require(!identity.user.isEmpty && identity.expiryMs ?? 0 > 0, "a login without a user or an end")
     }
 

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -8,7 +9,7 @@ import MartletRecords
 /// An input is a byte of choices, one for the recovery point, then files: a byte for the kind, one for the base offset,
 /// two for the length, the content.
 enum Segments {
-    private static let now: Int64 = 1_764_000_000_000
+    private static let now = WallTime(timestamp: 1_764_000_000_000)
     private static let baseOffsets: [Int64] = [0, 1, 3, 10, 100, 1000, 1 << 31, 1 << 32, 1 << 61, .max - 1, .max]
 
     static func run(_ input: inout FuzzInput) {
@@ -113,7 +114,7 @@ enum Segments {
             case .empty, .offsetOutOfRange: next = log.logEndOffset
             }
         }
-        for timestamp in [0, 1, now, Int64.max] { _ = settle(log, log.offset(forTimestamp: timestamp)) }
+        for timestamp in [0, 1, now.timestamp, Int64.max] { _ = settle(log, log.offset(forTimestamp: timestamp)) }
         _ = settle(log, log.maxTimestampOffset())
         _ = log.abortedTransactions(from: log.logStartOffset, to: log.logEndOffset)
         _ = (log.activeProducers, log.lastStableOffset(highWatermark: log.logEndOffset))
@@ -148,7 +149,7 @@ enum Segments {
     /// Appends a batch as a leader of a later epoch than any in the log.
     private static func append(to log: Log) {
         var builder = BatchBuilder()
-        _ = builder.append(timestamp: now, key: [1], value: [2])
+        _ = builder.append(timestamp: now.timestamp, key: [1], value: [2])
         var batch = builder.finish().all.bytes
         batch.withUnsafeMutableBytes { bytes in
             let end = log.logEndOffset

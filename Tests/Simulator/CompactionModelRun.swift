@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -13,7 +14,7 @@ package struct CompactionModelRun: ModelRun {
     var disk: SimulatedFileSystem
     var model = CompactionModel()
     var configuration = LogConfiguration()
-    var now: Int64 = 1_700_000_000_000
+    var now = WallTime(timestamp: 1_700_000_000_000)
     var life: Int32 = 0
     /// What the checkpoint files say, which are kept elsewhere: they never run ahead of what is durable.
     var cleanedOffset: Int64 = 0
@@ -100,15 +101,15 @@ package struct CompactionModelRun: ModelRun {
         } else {
             disk = disk.kill()
         }
-        now += Int64.random(in: 0..<500, using: &generator)
-        disk.now = now
+        now = now + .milliseconds(Int64.random(in: 0..<500, using: &generator))
+        disk.now = now.timestamp
     }
 
     // MARK: - Steps
 
     private mutating func step(_ log: Log) throws {
-        now += Int64.random(in: 0..<100, using: &generator)
-        disk.now = now
+        now = now + .milliseconds(Int64.random(in: 0..<100, using: &generator))
+        disk.now = now.timestamp
         switch Int.random(in: 0..<100, using: &generator) {
         case 0..<70: try append(log)
         case 70..<80: try endTransaction(log)
@@ -121,7 +122,7 @@ package struct CompactionModelRun: ModelRun {
     }
 
     private mutating func append(_ log: Log) throws {
-        var options = KeyedOptions(timestamp: now)
+        var options = KeyedOptions(timestamp: now.timestamp)
         options.compression =
             generator.chance(0.3) ? Compression.allCases.randomElement(using: &generator) ?? .none : .none
         var isOpen = false
@@ -138,7 +139,8 @@ package struct CompactionModelRun: ModelRun {
             Keyed(
                 "k\(Int.random(in: 0..<12, using: &generator))",
                 generator.chance(0.25)
-                    ? nil : "\(now)" + String(repeating: "x", count: Int.random(in: 0..<150, using: &generator)))
+                    ? nil
+                    : "\(now.timestamp)" + String(repeating: "x", count: Int.random(in: 0..<150, using: &generator)))
         }
         let base = model.end
         model.append(
@@ -154,7 +156,7 @@ package struct CompactionModelRun: ModelRun {
         guard let id = model.openTransactions().sorted().randomElement(using: &generator) else { return }
         let isAborted = generator.chance(0.5)
         let marker = EndTransactionMarker(isAborted ? .abort : .commit, coordinatorEpoch: 1)
-            .batch(producerId: id, producerEpoch: 0, timestamp: now)
+            .batch(producerId: id, producerEpoch: 0, timestamp: now.timestamp)
         let base = model.end
         model.append(
             CompactionModel.Batch(offsets: base...base, records: [], producer: (id, 0, -1), isControl: true))

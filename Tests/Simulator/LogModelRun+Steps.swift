@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -6,8 +7,8 @@ import MartletSimulatedDisk
 
 extension LogModelRun {
     mutating func step(_ life: inout LogLife) throws {
-        now += Int64.random(in: 0..<100, using: &generator)
-        disk.now = now
+        now = now + .milliseconds(Int64.random(in: 0..<100, using: &generator))
+        disk.now = now.timestamp
         switch Int.random(in: 0..<100, using: &generator) {
         case 0..<52: try tick(&life)
         case 52..<55: try truncate(&life)
@@ -105,7 +106,7 @@ extension LogModelRun {
     private mutating func append(_ log: Log) throws -> StagedBytes {
         var batch = Batch()
         batch.count = Int.random(in: 1...6, using: &generator)
-        batch.timestamp = now
+        batch.timestamp = now.timestamp
         batch.valueSize = [0, 10, 100, 400].randomElement(using: &generator) ?? 0
         batch.fill = UInt8.random(in: 0...255, using: &generator)
         var expected: AppendError?

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -13,7 +14,7 @@ package struct LogModelRun: ModelRun {
     var disk: SimulatedFileSystem
     var model = LogModel()
     var configuration = LogConfiguration()
-    var now: Int64 = 1_700_000_000_000
+    var now = WallTime(timestamp: 1_700_000_000_000)
     var life: Int32 = 0
     var isCreated = false
     var isIndexDamaged = false
@@ -144,8 +145,8 @@ package struct LogModelRun: ModelRun {
             note("kill")
             disk = disk.kill()
         }
-        now += Int64.random(in: 0..<1000, using: &generator)
-        disk.now = now
+        now = now + .milliseconds(Int64.random(in: 0..<1000, using: &generator))
+        disk.now = now.timestamp
         if generator.chance(0.15) { damageIndex() }
     }
 

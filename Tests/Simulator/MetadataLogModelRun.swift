@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletEmbeddedStore
 import MartletFiles
 import MartletMetadata
@@ -42,7 +43,7 @@ package struct MetadataLogModelRun: ModelRun {
                 if generator.chance(0.05) { writeSnapshot(log, follower) }
                 hasFailed = try propose(log, follower, afterFailure: hasFailed)
             }
-            if generator.chance(0.3) { log.close(now: 0) { _ in } }
+            if generator.chance(0.3) { log.close(now: WallTime(timestamp: 0)) { _ in } }
         }
         let isCrash = generator.chance(0.7)
         note(isCrash ? "crash" : "kill")
@@ -52,7 +53,9 @@ package struct MetadataLogModelRun: ModelRun {
 
     private mutating func open() throws -> EmbeddedLog? {
         var outcome: Result<EmbeddedLog, StoreError>?
-        EmbeddedLog.open(MetadataLogModelRun.directory, on: disk, now: 0, jobs: DirectJobs()) { outcome = $0 }
+        EmbeddedLog.open(MetadataLogModelRun.directory, on: disk, now: WallTime(timestamp: 0), jobs: DirectJobs()) {
+            outcome = $0
+        }
         switch outcome {
         case .success(let log): return log
         case .failure(.disk(let error)), .failure(.stopped(let error)): note("not opened: \(error)")
@@ -67,7 +70,9 @@ package struct MetadataLogModelRun: ModelRun {
         let records = generator.chance(0.1) ? [] : randomRecords()
         let isLate = follower.newestEntry != .none && generator.chance(0.1)
         var response: ProposalOutcome?
-        log.propose(records, behind: isLate ? .none : follower.newestEntry, now: 0) { response = $0 }
+        log.propose(records, behind: isLate ? .none : follower.newestEntry, now: WallTime(timestamp: 0)) {
+            response = $0
+        }
         guard let outcome = response else { throw ModelFailure("a proposal without an outcome") }
         note("\(records.count) records\(isLate ? ", late" : ""): \(outcome)")
         switch outcome {
@@ -91,7 +96,7 @@ package struct MetadataLogModelRun: ModelRun {
 
     private mutating func writeSnapshot(_ log: EmbeddedLog, _ follower: MetadataFollower) {
         var problem: String?
-        log.writeSnapshot(of: follower.image, now: 0) { problem = $0 }
+        log.writeSnapshot(of: follower.image, now: WallTime(timestamp: 0)) { problem = $0 }
         note("snapshot: \(problem ?? "written")")
     }
 

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletLogStorage
 
 extension LogConfiguration {
@@ -14,7 +15,7 @@ extension LogConfiguration {
 
 extension CompactionOptions {
     /// Ordinary values, from which a test of a compaction without a broker starts.
-    package init(secret: (UInt64, UInt64), now: Int64) {
+    package init(secret: (UInt64, UInt64), now: WallTime) {
         self.init(
             mapBytes: 128 << 20, mapLoadFactor: 0.9, bufferBytes: 512 << 10, maximumDecompressedSize: 64 << 20,
             expiresDeletions: true, secret: secret, now: now)

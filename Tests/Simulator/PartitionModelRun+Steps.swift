@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletDiskScheduler
 import MartletFiles
 import MartletLogStorage
@@ -7,8 +8,8 @@ import MartletSimulatedDisk
 
 extension PartitionModelRun {
     mutating func step(_ open: inout Life) throws {
-        now += Int64.random(in: 0..<100, using: &generator)
-        disk.now = now
+        now = now + .milliseconds(Int64.random(in: 0..<100, using: &generator))
+        disk.now = now.timestamp
         let shard = Int.random(in: open.shards.indices, using: &generator)
         switch Int.random(in: 0..<100, using: &generator) {
         case 0..<50: try tick(shard, &open)
@@ -40,7 +41,7 @@ extension PartitionModelRun {
 
     private mutating func append(_ index: Int, _ partition: Partition, _ open: inout Life) throws -> StagedBytes {
         let batch = Batch(
-            count: Int.random(in: 1...4, using: &generator), timestamp: now,
+            count: Int.random(in: 1...4, using: &generator), timestamp: now.timestamp,
             valueSize: [0, 50, 400].randomElement(using: &generator) ?? 0)
         let bytes = batch.bytes
         let buffer = StagedBytes(bytes)

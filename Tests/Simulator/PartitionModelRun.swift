@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletDiskScheduler
 import MartletFiles
 import MartletLogStorage
@@ -37,7 +38,7 @@ package struct PartitionModelRun: ModelRun {
     var disk: SimulatedFileSystem
     var models: [LogModel]
     var configurations: [LogConfiguration] = []
-    var now: Int64 = 1_700_000_000_000
+    var now = WallTime(timestamp: 1_700_000_000_000)
     var life: Int32 = 0
     package private(set) var trace: [String] = []
 
@@ -121,7 +122,7 @@ package struct PartitionModelRun: ModelRun {
             let partition = Partition(id: id(index), topicID: UUID(high: 2, low: 2), node: 1, log: log)
             let alone = ReplicaAssignment(
                 role: .leader, leaderEpoch: LeaderEpoch(life), replicas: [1], inSyncReplicas: [1])
-            _ = partition.apply(alone, now: now, into: &open.acknowledgements)
+            _ = partition.apply(alone, now: .zero, into: &open.acknowledgements)
             open.shards[index % PartitionModelRun.shards].partitions.append((index, partition))
         }
         return open
@@ -136,7 +137,7 @@ package struct PartitionModelRun: ModelRun {
             note("kill")
             disk = disk.kill()
         }
-        now += Int64.random(in: 0..<1000, using: &generator)
-        disk.now = now
+        now = now + .milliseconds(Int64.random(in: 0..<1000, using: &generator))
+        disk.now = now.timestamp
     }
 }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletEmbeddedStore
 import MartletFiles
 import MartletSimulatedDisk
@@ -29,11 +30,11 @@ package struct StoreModelRun: ModelRun {
         if generator.chance(0.8) { disk.cutPower(afterChanges: Int.random(in: 0..<40, using: &generator)) }
         do {
             var store = try open()
-            let won = try store.campaign(now: 0)
+            let won = try store.campaign(now: WallTime(timestamp: 0))
             guard won > epoch else { throw ModelFailure("epoch \(won) is won after epoch \(epoch)") }
             epoch = won
             while !generator.chance(0.05) { try step(&store) }
-            if generator.chance(0.5) { try store.close(now: 0) }
+            if generator.chance(0.5) { try store.close(now: WallTime(timestamp: 0)) }
         } catch let error as StoreError {
             switch error {
             case .disk, .stopped: note("\(error)")
@@ -63,7 +64,7 @@ package struct StoreModelRun: ModelRun {
     }
 
     private mutating func open() throws -> EmbeddedStore {
-        let (store, contents) = try EmbeddedStore.open(StoreModelRun.directory, on: disk, now: 0)
+        let (store, contents) = try EmbeddedStore.open(StoreModelRun.directory, on: disk, now: WallTime(timestamp: 0))
         let found = (contents.snapshot?.records ?? []) + contents.batches.flatMap(\.records)
         note("opened with \(found.count) records: \(contents.notices)")
         guard found == acknowledged || found == acknowledged + outstanding else {
@@ -95,7 +96,7 @@ package struct StoreModelRun: ModelRun {
         let records = randomRecords()
         outstanding = records
         do {
-            let offset = try store.append(records, fencedBy: epoch, now: 0)
+            let offset = try store.append(records, fencedBy: epoch, now: WallTime(timestamp: 0))
             guard offset == Int64(acknowledged.count) else { throw ModelFailure("appended at \(offset)") }
             acknowledged += records
             note("appended \(records.count) at \(offset)")

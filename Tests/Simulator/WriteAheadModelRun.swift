@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -10,7 +11,7 @@ import MartletWriteAheadLog
 package struct WriteAheadModelRun: ModelRun {
     private static let partition = TopicPartition(topic: "t", partition: 0)
     private static let id = PartitionKey(topicID: UUID(high: 1, low: 1), partition: 0)
-    private static let now: Int64 = 1_700_000_000_000
+    private static let now = WallTime(timestamp: 1_700_000_000_000)
 
     private enum Request {
         case write(Range<Int64>)

@@ -18,6 +18,17 @@ struct BannedWordTests {
         }
     }
 
+    /// Nothing would tell the two clocks apart.
+    @Test func aReadingOfAClockIsNoInteger() {
+        for file in Repository.sources where !file.isGenerated {
+            for name in ["now", "nowMs", "wall", "wallTime", "wallClockMs"] {
+                for line in file.lines(with: [name, ":", "Int64"]) {
+                    Issue.record("\(file):\(line) use MonotonicTime or WallTime")
+                }
+            }
+        }
+    }
+
     /// A simulation repeats what they do.
     @Test func brokersHaveTheRandomnessOfTheirProcess() {
         for file in Repository.sources

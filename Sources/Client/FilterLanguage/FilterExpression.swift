@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// A condition on a record, in a subset of the Common Expression Language (CEL).
 ///
 /// An example is `value.total > 500 && value.status.matches("^fail")`. `FilterEvaluator` applies it to records.
@@ -19,13 +21,13 @@ package struct FilterExpression {
 
     /// Parses an expression.
     ///
-    /// - Parameter nowMs: the value of `now`, in milliseconds since 1970.
+    /// - Parameter now: the value of `now`.
     /// - Throws: if the text is malformed, too long or too deep, or has an invalid regular expression.
-    package init(_ text: String, nowMs: Int64) throws(FilterError) {
+    package init(_ text: String, now: WallTime) throws(FilterError) {
         guard text.utf8.count <= Self.maximumBytes else {
             throw FilterError("the filter is longer than \(Self.maximumBytes) bytes", at: 0..<0)
         }
-        var parser = Parser(tokens: try Lexer.tokens(of: text), nowMs: nowMs)
+        var parser = Parser(tokens: try Lexer.tokens(of: text), now: now)
         root = try parser.parseWhole()
         fields = parser.fields
         literals = parser.literals

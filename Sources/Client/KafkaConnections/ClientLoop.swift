@@ -5,8 +5,7 @@ import MartletNetworking
 /// their own and brokers that follow a script.
 public protocol ClientLoop: AnyObject {
     var now: MonotonicTime { get }
-    /// Milliseconds since 1970.
-    var wallClockMs: Int64 { get }
+    var wallTime: WallTime { get }
 
     /// Runs `action` once, later.
     func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer

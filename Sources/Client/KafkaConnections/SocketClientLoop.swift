@@ -21,7 +21,7 @@ public final class SocketClientLoop: ClientLoop {
     }
 
     public var now: MonotonicTime { eventLoop.now }
-    public var wallClockMs: Int64 { eventLoop.wallClockMs }
+    public var wallTime: WallTime { eventLoop.wallTime }
 
     public func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer {
         let timer = ClientTimer(id: nextTimer)
@@ -79,7 +79,7 @@ private final class SecuredLoop: ClientLoop {
     init(base: SocketClientLoop, securer: LinkSecurer) { (self.base, self.securer) = (base, securer) }
 
     var now: MonotonicTime { base.now }
-    var wallClockMs: Int64 { base.wallClockMs }
+    var wallTime: WallTime { base.wallTime }
 
     func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer {
         base.schedule(after: delay, action)

@@ -30,11 +30,11 @@ final class TicketSource {
             if case .success(let ticket) = outcome { scheduleRenewal(of: ticket, for: host) }
             pending.take()?(outcome.mapError { LinkFailure(description: "\($0)", isRefusal: !$0.isTemporary) })
         }
-        store.get(for: host, nowMs: eventLoop.wallClockMs, reply: reply)
+        store.get(for: host, now: eventLoop.wallTime, reply: reply)
     }
 
     /// The broker on this host has refused its ticket.
-    func forget(for host: String) { store.discard(for: host, nowMs: eventLoop.wallClockMs) }
+    func forget(for host: String) { store.discard(for: host, now: eventLoop.wallTime) }
 
     /// Asks the store again when the ticket is due, which makes the store replace it.
     ///
@@ -43,8 +43,8 @@ final class TicketSource {
     private func scheduleRenewal(of ticket: ServiceTicket, for host: String) {
         guard !renewing.contains(host) else { return }
         renewing.insert(host)
-        let untilDueMs = store.renewalMs(of: ticket) - eventLoop.wallClockMs
-        let waitMs = max(untilDueMs, store.login.renewal.minimumIntervalMs, Self.shortestRenewalWaitMs)
+        let untilDue = store.renewalTime(of: ticket) - eventLoop.wallTime
+        let waitMs = max(untilDue.milliseconds, store.login.renewal.minimumIntervalMs, Self.shortestRenewalWaitMs)
         eventLoop.schedule(after: .milliseconds(waitMs)) { [weak self] in
             self?.renewing.remove(host)
             self?.get(for: host) { _ in }

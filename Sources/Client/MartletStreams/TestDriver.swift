@@ -1,5 +1,6 @@
 public import FoundationEssentials
 public import MartletClient
+import MartletClocks
 
 /// Runs a topology without a broker, with one partition for each topic and its state in memory.
 ///
@@ -127,14 +128,14 @@ public final class TestDriver {
     private func processAndCommit(_ task: StreamTask) async throws {
         for index in task.inputs.indices { task.inputs[index].isCaughtUp = true }
         do {
-            _ = try await task.process(wallClockMs: wallClock.eventTime(), limit: .max) { false }
+            _ = try await task.process(wallTime: WallTime(timestamp: wallClock.eventTime()), limit: .max) { false }
         } catch {
             task.rollBack()
             throw error
         }
         for store in task.stores {
             _ = try store.changelogRecords()
-            store.didCommit(lastRecord: nil, startedAt: 0)
+            store.didCommit(lastRecord: nil, startedAt: WallTime(timestamp: 0))
         }
         for record in task.outputs.records { unread[record.topic, default: []].append(deliver(record)) }
         task.clearOutputs()

@@ -102,7 +102,7 @@ package final class ControlThread {
     /// are not logged.
     private func followChanges() {
         proposals.follower.subscribe { [unowned self] delta in
-            changeLog.record(delta, at: loop.nowMs)
+            changeLog.record(delta, at: loop.now)
             replicaEvents.apply(delta, nodeID: context.nodeID)
             publisher.publish(delta)
             isolation?.openIfCaughtUp()
@@ -205,7 +205,7 @@ package final class ControlThread {
     private func scheduleUpkeep() {
         loop.schedule(after: .seconds(1)) { [self] in
             proposals.writeSnapshotIfDue()
-            changeLog.settle(at: loop.nowMs)
+            changeLog.settle(at: loop.now)
             scheduleUpkeep()
         }
     }

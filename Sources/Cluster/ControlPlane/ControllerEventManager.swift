@@ -57,7 +57,7 @@ final class ControllerEventManager {
         guard settings.secretKey != nil else { return }
         loop.schedule(after: .milliseconds(settings.expiryCheckIntervalMs)) { [self] in
             decide { [self] controller, _ in
-                Decision(records: controller.removeExpiredTokens(nowMs: loop.expiryClockMs)) { [self] _ in
+                Decision(records: controller.removeExpiredTokens(now: loop.expiryTime)) { [self] _ in
                     keepRemovingExpiredTokens()
                 }
             }
@@ -135,7 +135,7 @@ extension ControllerEventManager: DecisionMaker {
         reply: @escaping @Sendable (Response, ProposedChange) -> Void
     ) {
         decide { [self] controller, random in
-            let now = loop.nowMs
+            let now = loop.now
             var budget = limit.map { mutations.budget($0.quota, isStrict: $0.isStrict, now: now) }
             var result = body(controller, &random) { budget?.permits($0) ?? true }
             if let budget { result.reply.throttleTimeMs = Int32(clamping: budget.throttleMs) }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletConfiguration
 import MartletLogging
 import MartletMetadata
@@ -14,8 +15,7 @@ struct MetadataChangeLogger {
 
     init(_ logger: Logger) { log = LimitedLogger(logger) }
 
-    /// - Parameter now: milliseconds of a monotonic clock.
-    mutating func record(_ delta: ClusterDelta, at now: Int64) {
+    mutating func record(_ delta: ClusterDelta, at now: MonotonicTime) {
         logUncleanElections(delta, at: now)
         guard log.logger.isEnabled(.info) else { return }
         for (id, name) in delta.removedTopics.sorted(by: { $0.value < $1.value }) {
@@ -34,9 +34,9 @@ struct MetadataChangeLogger {
     }
 
     /// Logs how many lines the rate limit dropped in the last second. To be called at regular intervals.
-    mutating func settle(at now: Int64) { log.settle(at: now) }
+    mutating func settle(at now: MonotonicTime) { log.settle(at: now) }
 
-    private mutating func logUncleanElections(_ delta: ClusterDelta, at now: Int64) {
+    private mutating func logUncleanElections(_ delta: ClusterDelta, at now: MonotonicTime) {
         var names: [String] = []
         for id in delta.changedTopics {
             guard let old = delta.base.topics[id], let new = delta.image.topics[id] else { continue }
@@ -52,7 +52,8 @@ struct MetadataChangeLogger {
             metadata: ["count": LogValue(names.count), "partitions": "\(shown)"])
     }
 
-    private mutating func record(_ topic: TopicImage, before: TopicImage?, _ delta: ClusterDelta, at now: Int64) {
+    private mutating func record(_ topic: TopicImage, before: TopicImage?, _ delta: ClusterDelta, at now: MonotonicTime)
+    {
         let count = topic.partitions.count
         guard let before else {
             return log.info(
@@ -76,7 +77,7 @@ struct MetadataChangeLogger {
     }
 
     /// Settings that were created or deleted together with their topic are not logged again.
-    private mutating func record(_ resource: ConfigurationResource, _ delta: ClusterDelta, at now: Int64) {
+    private mutating func record(_ resource: ConfigurationResource, _ delta: ClusterDelta, at now: MonotonicTime) {
         if resource.kind == .topic {
             let name = resource.name.text
             guard let id = delta.image.topics[name]?.id, delta.base.topics[id] != nil else { return }
@@ -103,7 +104,7 @@ struct MetadataChangeLogger {
         }.joined(separator: ", ")
     }
 
-    private mutating func logQuotas(_ delta: ClusterDelta, at now: Int64) {
+    private mutating func logQuotas(_ delta: ClusterDelta, at now: MonotonicTime) {
         let (old, new) = (delta.base, delta.image)
         let entities = Set(old.allClientQuotas.map(\.entity)).union(new.allClientQuotas.map(\.entity))
         for entity in entities where old.quotas(of: entity) != new.quotas(of: entity) {

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletCollections
 import MartletLogging
 import MartletMetadata
@@ -27,11 +28,11 @@ struct Decision {
 /// The queue stays short: each connection waits for at most one decision at a time, and so does each shard for its
 /// producer IDs.
 final class ProposalQueue {
-    /// How long a decision waits for earlier ones while changes cannot be stored, in milliseconds.
-    private static let timeoutMs: Int64 = 10_000
+    /// How long a decision waits for earlier ones while changes cannot be stored.
+    private static let timeout = Interval.seconds(10)
 
     private enum Step {
-        case decide((ClusterImage) -> Decision, since: Int64)
+        case decide((ClusterImage) -> Decision, since: WallTime)
         case close(completion: (Bool) -> Void)
     }
 
@@ -41,8 +42,7 @@ final class ProposalQueue {
     /// Why the last change that was not stored was not, for clients.
     private(set) var problem = "the metadata cannot be stored"
     private let metadataLog: any MetadataLog
-    /// Milliseconds since 1970.
-    private let wallClock: () -> Int64
+    private let wallClock: () -> WallTime
     private let log = Logger(label: "controller")
     private var waiting = Deque<Step>()
     private var isProposing = false
@@ -51,7 +51,7 @@ final class ProposalQueue {
     private var isErasing = false
 
     /// - Parameter metadataLog: the log that `follower` follows already.
-    init(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, wallClock: @escaping () -> Int64) {
+    init(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, wallClock: @escaping () -> WallTime) {
         self.metadataLog = metadataLog
         self.follower = follower
         self.wallClock = wallClock
@@ -86,7 +86,7 @@ final class ProposalQueue {
         }
     }
 
-    private func eraseHistory(before end: Int64, now: Int64) {
+    private func eraseHistory(before end: Int64, now: WallTime) {
         isErasing = true
         metadataLog.eraseHistory(before: end, keeping: follower.image, now: now) { [self] problem in
             isErasing = false
@@ -104,7 +104,7 @@ final class ProposalQueue {
         while !isProposing, let step = waiting.popFirst() {
             switch step {
             case .decide(let decide, let since):
-                if hasFailed, wallClock() - since >= ProposalQueue.timeoutMs {
+                if hasFailed, wallClock() - since >= ProposalQueue.timeout {
                     // Each attempt may take as long again, and its client has waited long enough.
                     let decision = decide(follower.image)
                     decision.conclude(decision.isIndependentOfLog)

@@ -1,11 +1,12 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletConfiguration
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
 
-/// Delegation tokens (KIP-48). `nowMs` is in milliseconds since 1970.
+/// Delegation tokens (KIP-48).
 extension Controller {
     // Every user may create tokens, and must not be able to fill the metadata with them.
     static let maximumTokens = 20_000
@@ -17,7 +18,7 @@ extension Controller {
 
     /// - Parameter lifetimeMs: the longest that is allowed, unless it is positive.
     public func createDelegationToken(
-        owner: Principal, requester: Principal, renewers: [Principal], lifetimeMs: Int64, nowMs: Int64,
+        owner: Principal, requester: Principal, renewers: [Principal], lifetimeMs: Int64, now: WallTime,
         using random: inout some RandomNumberGenerator
     ) -> ControllerResult<CreateDelegationTokenResponse> {
         func refuse(_ error: ErrorCode) -> ControllerResult<CreateDelegationTokenResponse> {
@@ -33,37 +34,37 @@ extension Controller {
         let id = Name(UUID.random(using: &random).description)
         let hmac = DelegationToken.hmac(id: id, secretKey: key)
         var token = DelegationToken(
-            id: id, owner: owner, requester: requester, renewers: renewers, hmac: hmac, issuedMs: nowMs,
+            id: id, owner: owner, requester: requester, renewers: renewers, hmac: hmac, issuedMs: now.timestamp,
             lifetimeMs: min(lifetimeMs > 0 ? lifetimeMs : .max, tokenSettings.maximumLifetimeMs))
-        token.expire(after: tokenSettings.renewalPeriodMs, from: nowMs)
+        token.expire(after: tokenSettings.renewalPeriodMs, from: now)
         var response = CreateDelegationTokenResponse(.none, owner: owner, requester: requester)
-        (response.tokenId, response.hmac, response.issueTimestampMs) = (id.text, hmac, nowMs)
+        (response.tokenId, response.hmac, response.issueTimestampMs) = (id.text, hmac, now.timestamp)
         (response.expiryTimestampMs, response.maxTimestampMs) = (token.expiryMs, token.latestExpiryMs)
         return ControllerResult(records: [.account(.token(token))], reply: response)
     }
 
     public func renewDelegationToken(
-        _ request: RenewDelegationTokenRequest, by principal: Principal, nowMs: Int64
+        _ request: RenewDelegationTokenRequest, by principal: Principal, now: WallTime
     ) -> ControllerResult<RenewDelegationTokenResponse> {
         let period = min(request.renewPeriodMs > 0 ? request.renewPeriodMs : .max, tokenSettings.renewalPeriodMs)
-        return expireToken(request.hmac, after: period, by: principal, nowMs: nowMs)
+        return expireToken(request.hmac, after: period, by: principal, now: now)
     }
 
     public func expireDelegationToken(
-        _ request: ExpireDelegationTokenRequest, by principal: Principal, nowMs: Int64
+        _ request: ExpireDelegationTokenRequest, by principal: Principal, now: WallTime
     ) -> ControllerResult<ExpireDelegationTokenResponse> {
-        expireToken(request.hmac, after: request.expiryTimePeriodMs, by: principal, nowMs: nowMs)
+        expireToken(request.hmac, after: request.expiryTimePeriodMs, by: principal, now: now)
     }
 
-    public func removeExpiredTokens(nowMs: Int64) -> [MetadataRecord] {
-        image.accounts.tokens.values.filter { $0.hasExpired(at: nowMs) }.map(\.id).sorted().map {
+    public func removeExpiredTokens(now: WallTime) -> [MetadataRecord] {
+        image.accounts.tokens.values.filter { $0.hasExpired(at: now) }.map(\.id).sorted().map {
             .account(.tokenRemoval(id: $0))
         }
     }
 
     /// A negative period removes the token.
     private func expireToken<Response: TokenExpiryResponse>(
-        _ hmac: [UInt8], after periodMs: Int64, by principal: Principal, nowMs: Int64
+        _ hmac: [UInt8], after periodMs: Int64, by principal: Principal, now: WallTime
     ) -> ControllerResult<Response> {
         func refuse(_ error: ErrorCode) -> ControllerResult<Response> {
             ControllerResult(reply: Response(error, expiryMs: 0))
@@ -78,10 +79,10 @@ extension Controller {
         }
         guard periodMs >= 0 else {
             return ControllerResult(
-                records: [.account(.tokenRemoval(id: token.id))], reply: Response(.none, expiryMs: nowMs))
+                records: [.account(.tokenRemoval(id: token.id))], reply: Response(.none, expiryMs: now.timestamp))
         }
-        guard !token.hasExpired(at: nowMs) else { return refuse(.delegationTokenExpired) }
-        token.expire(after: periodMs, from: nowMs)
+        guard !token.hasExpired(at: now) else { return refuse(.delegationTokenExpired) }
+        token.expire(after: periodMs, from: now)
         return ControllerResult(records: [.account(.token(token))], reply: Response(.none, expiryMs: token.expiryMs))
     }
 }

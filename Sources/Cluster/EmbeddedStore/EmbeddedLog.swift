@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletFiles
 import MartletMetadata
 
@@ -28,8 +29,8 @@ public final class EmbeddedLog: MetadataLog {
     ///   - completion: gets the log, or `missing`, `corrupt` or `missingRecords` if acknowledged records can no longer be
     ///     read. The files are not changed then.
     public static func open(
-        _ directory: String, on fileSystem: any FileSystem, mayBeNew: Bool = true, wasClosed: Bool = false, now: Int64,
-        jobs: any StoreJobs, completion: @escaping (Result<EmbeddedLog, StoreError>) -> Void
+        _ directory: String, on fileSystem: any FileSystem, mayBeNew: Bool = true, wasClosed: Bool = false,
+        now: WallTime, jobs: any StoreJobs, completion: @escaping (Result<EmbeddedLog, StoreError>) -> Void
     ) {
         jobs.run({
             Result { () throws(StoreError) in
@@ -44,9 +45,9 @@ public final class EmbeddedLog: MetadataLog {
     ///
     /// - Throws: if the log cannot be written or synced.
     public static func write(
-        _ image: ClusterImage, to directory: String, on fileSystem: any FileSystem, now: Int64
+        _ image: ClusterImage, to directory: String, on fileSystem: any FileSystem, now: WallTime
     ) throws(StoreError) {
-        try EmbeddedStore.create(directory, on: fileSystem, beginningWith: Snapshot(of: image, time: now))
+        try EmbeddedStore.create(directory, on: fileSystem, beginningWith: Snapshot(of: image, time: now.timestamp))
     }
 
     private init(_ opened: EntryJournal.Opened, _ jobs: any StoreJobs) {
@@ -64,7 +65,7 @@ public final class EmbeddedLog: MetadataLog {
     }
 
     public func propose(
-        _ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64,
+        _ records: [MetadataRecord], behind predecessor: ProposalID, now: WallTime,
         completion: @escaping (ProposalOutcome) -> Void
     ) {
         run({ $0.append(records, behind: predecessor, now: now) }) { [self] appended in
@@ -73,25 +74,26 @@ public final class EmbeddedLog: MetadataLog {
         }
     }
 
-    public func wantsSnapshot(now: Int64) -> Bool { !isRunning && journal.wantsSnapshot(now: now) }
+    public func wantsSnapshot(now: WallTime) -> Bool { !isRunning && journal.wantsSnapshot(now: now) }
 
-    public func writeSnapshot(of image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+    public func writeSnapshot(of image: ClusterImage, now: WallTime, completion: @escaping (_ problem: String?) -> Void)
+    {
         attempt({ try $0.writeSnapshot(of: image, now: now) }, completion: completion)
     }
 
     public func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64,
+        before offset: Int64, keeping image: ClusterImage, now: WallTime,
         completion: @escaping (_ problem: String?) -> Void
     ) {
         attempt({ try $0.eraseHistory(keeping: image, now: now) }, completion: completion)
     }
 
     /// Ends the log after all earlier proposals. It goes on elsewhere from then on.
-    public func move(to successor: LogSuccessor, now: Int64, completion: @escaping (MoveOutcome) -> Void) {
+    public func move(to successor: LogSuccessor, now: WallTime, completion: @escaping (MoveOutcome) -> Void) {
         run({ $0.move(to: successor, now: now) }, completion: completion)
     }
 
-    public func close(now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+    public func close(now: WallTime, completion: @escaping (_ problem: String?) -> Void) {
         attempt({ try $0.close(now: now) }, completion: completion)
     }
 

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 
 extension EmbeddedStore {
@@ -12,7 +13,8 @@ extension EmbeddedStore {
     /// - Throws: `missing`, `corrupt` or `missingRecords` if acknowledged records can no longer be read. The files are
     ///   not changed then.
     package static func open(
-        _ directory: String, on fileSystem: any FileSystem, mayBeNew: Bool = true, wasClosed: Bool = false, now: Int64
+        _ directory: String, on fileSystem: any FileSystem, mayBeNew: Bool = true, wasClosed: Bool = false,
+        now: WallTime
     ) throws(StoreError) -> (store: EmbeddedStore, contents: StoreContents) {
         let files: StoreFiles?
         do throws(FileError) {
@@ -83,8 +85,8 @@ extension EmbeddedStore {
                 records: []))
     }
 
-    private static func create(_ files: StoreFiles, now: Int64) throws(StoreError) -> EmbeddedStore {
-        let header = FileHeader(.journal, offset: 0, controllerEpoch: 0, time: now)
+    private static func create(_ files: StoreFiles, now: WallTime) throws(StoreError) -> EmbeddedStore {
+        let header = FileHeader(.journal, offset: 0, controllerEpoch: 0, time: now.timestamp)
         return EmbeddedStore(
             directory: files.directory, fileSystem: files.fileSystem, journal: try Journal(creating: header, in: files),
             endOffset: 0, controllerEpoch: 0, snapshot: nil, bytesSinceSnapshot: 0, now: now)

@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 import MartletFiles
 
 /// The files of the embedded metadata log: a journal of all changes, and snapshots that replace its older part.
@@ -28,7 +29,7 @@ package struct EmbeddedStore: Sendable {
 
     init(
         directory: String, fileSystem: any FileSystem, journal: Journal, endOffset: Int64, controllerEpoch: Int32,
-        snapshot: Snapshot?, bytesSinceSnapshot: Int64, now: Int64
+        snapshot: Snapshot?, bytesSinceSnapshot: Int64, now: WallTime
     ) {
         self.directory = directory
         self.fileSystem = fileSystem
@@ -37,18 +38,19 @@ package struct EmbeddedStore: Sendable {
         self.controllerEpoch = controllerEpoch
         self.bytesSinceSnapshot = bytesSinceSnapshot
         snapshotEnd = snapshot?.endOffset ?? 0
-        snapshotTime = snapshot?.time ?? now
+        snapshotTime = snapshot?.time ?? now.timestamp
     }
 
     /// Begins a new controller epoch, which is on the disk when this returns. Appends of earlier epochs are refused
     /// from now on.
     ///
     /// - Throws: if the journal cannot be written, or the epochs are exhausted.
-    package mutating func campaign(now: Int64) throws(StoreError) -> Int32 {
+    package mutating func campaign(now: WallTime) throws(StoreError) -> Int32 {
         guard controllerEpoch < Int32.max else { throw .fenced(currentEpoch: controllerEpoch) }
         if !PlantedBug.controllerEpochNotStored.isOn {
             try write(
-                JournalBatch(firstOffset: endOffset, controllerEpoch: controllerEpoch + 1, time: now, records: []))
+                JournalBatch(
+                    firstOffset: endOffset, controllerEpoch: controllerEpoch + 1, time: now.timestamp, records: []))
         }
         controllerEpoch += 1
         return controllerEpoch
@@ -59,20 +61,21 @@ package struct EmbeddedStore: Sendable {
     /// - Returns: the offset of the first record.
     /// - Throws: `fenced` if `epoch` is not the current one; `disk` and `tooLarge` if nothing was changed; `stopped` if
     ///   it is unknown whether the records will be there after a restart. All later calls fail too then.
-    package mutating func append(_ records: [EncodedRecord], fencedBy epoch: Int32, now: Int64) throws(StoreError)
+    package mutating func append(_ records: [EncodedRecord], fencedBy epoch: Int32, now: WallTime) throws(StoreError)
         -> Int64
     {
         guard epoch == controllerEpoch else { throw .fenced(currentEpoch: controllerEpoch) }
-        let batch = JournalBatch(firstOffset: endOffset, controllerEpoch: epoch, time: now, records: records)
+        let batch = JournalBatch(firstOffset: endOffset, controllerEpoch: epoch, time: now.timestamp, records: records)
         try write(batch)
         endOffset = batch.endOffset
         return batch.firstOffset
     }
 
     /// Whether the journal is so long or so old that a new snapshot is due.
-    package func wantsSnapshot(now: Int64) -> Bool {
+    package func wantsSnapshot(now: WallTime) -> Bool {
         guard failure == nil, endOffset > snapshotEnd else { return false }
-        return bytesSinceSnapshot >= EmbeddedStore.snapshotBytes || now - snapshotTime >= EmbeddedStore.snapshotInterval
+        return bytesSinceSnapshot >= EmbeddedStore.snapshotBytes
+            || now.ageMs(of: snapshotTime) >= EmbeddedStore.snapshotInterval
     }
 
     /// Writes a snapshot and begins a new journal. Then removes the files that are not needed any more: the last two
@@ -122,8 +125,9 @@ package struct EmbeddedStore: Sendable {
     /// loss has cut short.
     ///
     /// - Throws: if the journal cannot be written.
-    package mutating func close(now: Int64) throws(StoreError) {
-        try write(JournalBatch(firstOffset: endOffset, controllerEpoch: controllerEpoch, time: now, records: []))
+    package mutating func close(now: WallTime) throws(StoreError) {
+        try write(
+            JournalBatch(firstOffset: endOffset, controllerEpoch: controllerEpoch, time: now.timestamp, records: []))
     }
 
     private mutating func write(_ batch: JournalBatch) throws(StoreError) {

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletMetadata
 
@@ -32,7 +33,7 @@ struct EntryJournal: Sendable {
     // MARK: Opening
 
     static func open(
-        _ directory: String, on fileSystem: any FileSystem, mayBeNew: Bool, wasClosed: Bool, now: Int64
+        _ directory: String, on fileSystem: any FileSystem, mayBeNew: Bool, wasClosed: Bool, now: WallTime
     ) throws(StoreError) -> Opened {
         let (store, contents) = try EmbeddedStore.open(
             directory, on: fileSystem, mayBeNew: mayBeNew, wasClosed: wasClosed, now: now)
@@ -91,7 +92,7 @@ struct EntryJournal: Sendable {
     /// Appends records if `predecessor` is the newest entry. After a failed write or sync the content of the disk is
     /// unknown. The files are then opened again, as at a start, which shows whether the entry was stored. If it was
     /// not, it is written once more.
-    mutating func append(_ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64) -> Appended {
+    mutating func append(_ records: [MetadataRecord], behind predecessor: ProposalID, now: WallTime) -> Appended {
         if isClosed { return Appended(outcome: .refused("the metadata log is closed")) }
         do throws(StoreError) {
             let found = store.failure == nil || records.isEmpty ? [] : try repair(now: now)
@@ -114,7 +115,7 @@ struct EntryJournal: Sendable {
     }
 
     /// Ends the log, which goes on elsewhere.
-    mutating func move(to next: LogSuccessor, now: Int64) -> MoveOutcome {
+    mutating func move(to next: LogSuccessor, now: WallTime) -> MoveOutcome {
         if isClosed { return .refused("the metadata log is closed") }
         do throws(StoreError) {
             if store.failure != nil { _ = try repair(now: now) }
@@ -133,17 +134,18 @@ struct EntryJournal: Sendable {
         }
     }
 
-    private mutating func begin(now: Int64) throws(StoreError) {
+    private mutating func begin(now: WallTime) throws(StoreError) {
         if !isController { _ = try store.campaign(now: now) }
         isController = true
     }
 
-    private mutating func write(_ records: [MetadataRecord], _ encoded: [EncodedRecord], now: Int64) -> Appended {
+    private mutating func write(_ records: [MetadataRecord], _ encoded: [EncodedRecord], now: WallTime) -> Appended {
         do throws(StoreError) {
             try begin(now: now)
             let epoch = store.controllerEpoch
             let offset = try store.append(encoded, fencedBy: epoch, now: now)
-            let batch = MetadataBatch(firstOffset: offset, controllerEpoch: epoch, time: now, records: records)
+            let batch = MetadataBatch(
+                firstOffset: offset, controllerEpoch: epoch, time: now.timestamp, records: records)
             return Appended(entries: [follow(batch)], outcome: .stored(position))
         } catch {
             switch error {
@@ -156,7 +158,7 @@ struct EntryJournal: Sendable {
     /// Opens the files again after a failed write or sync.
     ///
     /// - Returns: the entries after the newest known one. That can only be the entry of the failed write.
-    private mutating func repair(now: Int64) throws(StoreError) -> [MetadataEntry] {
+    private mutating func repair(now: WallTime) throws(StoreError) -> [MetadataEntry] {
         let end = store.endOffset
         let (reopened, contents) = try EmbeddedStore.open(
             store.directory, on: store.fileSystem, mayBeNew: false, now: now)
@@ -171,11 +173,11 @@ struct EntryJournal: Sendable {
 
     // MARK: Snapshots and the end
 
-    func wantsSnapshot(now: Int64) -> Bool { !isClosed && successor == nil && store.wantsSnapshot(now: now) }
+    func wantsSnapshot(now: WallTime) -> Bool { !isClosed && successor == nil && store.wantsSnapshot(now: now) }
 
     /// Writes a snapshot of `image`.
-    mutating func writeSnapshot(of image: ClusterImage, now: Int64) throws(StoreError) {
-        try store.write(Snapshot(of: image, time: now))
+    mutating func writeSnapshot(of image: ClusterImage, now: WallTime) throws(StoreError) {
+        try store.write(Snapshot(of: image, time: now.timestamp))
     }
 
     /// Why `eraseHistory` has not begun.
@@ -189,7 +191,7 @@ struct EntryJournal: Sendable {
     /// Writes a snapshot of `image`, and deletes all older journal and snapshot files.
     ///
     /// - Throws: an `ErasureRefusal`, or a `StoreError` if a file operation fails. Older files may remain then.
-    mutating func eraseHistory(keeping image: ClusterImage, now: Int64) throws {
+    mutating func eraseHistory(keeping image: ClusterImage, now: WallTime) throws {
         guard !isClosed, successor == nil else { throw ErasureRefusal.ended }
         guard image.position.offset + 1 == store.endOffset else { throw ErasureRefusal.outdatedImage }
         try writeSnapshot(of: image, now: now)
@@ -197,7 +199,7 @@ struct EntryJournal: Sendable {
     }
 
     /// Ends the journal. It counts as closed even if that fails.
-    mutating func close(now: Int64) throws(StoreError) {
+    mutating func close(now: WallTime) throws(StoreError) {
         isClosed = true
         try store.close(now: now)
     }

@@ -1,3 +1,4 @@
+import MartletClocks
 public import MartletMetadata
 
 /// The metadata log of a cluster, in etcd. All brokers write to it, and the first write wins.
@@ -84,7 +85,7 @@ public final class EtcdMetadataLog: MetadataLog {
     }
 
     public func propose(
-        _ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64,
+        _ records: [MetadataRecord], behind predecessor: ProposalID, now: WallTime,
         completion: @escaping (ProposalOutcome) -> Void
     ) {
         if closing != nil || isClosed { return completion(.refused("the metadata log is closed")) }
@@ -135,16 +136,17 @@ public final class EtcdMetadataLog: MetadataLog {
         if isHurried, let problem = client.problem { proposer.fail("\(problem)") }
     }
 
-    public func wantsSnapshot(now: Int64) -> Bool {
+    public func wantsSnapshot(now: WallTime) -> Bool {
         closing == nil && !isClosed && problem == nil && snapshots.wantsSnapshot(now: now)
     }
 
-    public func writeSnapshot(of image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+    public func writeSnapshot(of image: ClusterImage, now: WallTime, completion: @escaping (_ problem: String?) -> Void)
+    {
         writeSnapshot(of: image, erasingBefore: nil, completion: completion)
     }
 
     public func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64,
+        before offset: Int64, keeping image: ClusterImage, now: WallTime,
         completion: @escaping (_ problem: String?) -> Void
     ) {
         writeSnapshot(of: image, erasingBefore: offset, completion: completion)
@@ -161,7 +163,7 @@ public final class EtcdMetadataLog: MetadataLog {
         }
     }
 
-    public func close(now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+    public func close(now: WallTime, completion: @escaping (_ problem: String?) -> Void) {
         closing = completion
         snapshots.end("the metadata log is being closed")
         closeIfIdle()

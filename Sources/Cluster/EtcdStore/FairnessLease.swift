@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletMetadata
 
 /// Lets a distant broker append. Near ones are always faster, so that its proposals would be overtaken again and again.
@@ -8,8 +9,8 @@ final class FairnessLease {
     /// The broker requests the lease after this number of overtaken proposals in a row, but not before `minimumWait` is
     /// over.
     static let losses = 5
-    /// In milliseconds. In a crowd of near brokers each one loses some races in a row, but none loses for long.
-    static let minimumWait: Int64 = 500
+    /// In a crowd of near brokers each one loses some races in a row, but none loses for long.
+    static let minimumWait = Interval.milliseconds(500)
     /// How long the key stays if its broker goes away.
     private static let seconds = 2
 
@@ -18,7 +19,7 @@ final class FairnessLease {
     private let name: [UInt8]
     private var lost = 0
     /// When the first proposal of `lost` was made.
-    private var waitingSince: Int64 = 0
+    private var waitingSince = WallTime.distantPast
     /// Whether the key was there with our name when etcd was asked last.
     private(set) var isOurs = false
 
@@ -34,8 +35,8 @@ final class FairnessLease {
         return isOurs ? .equals(key: keys.turn, value: name) : .absent(key: keys.turn)
     }
 
-    /// - Parameter time: when the proposal was made, in milliseconds since 1970.
-    func ended(_ outcome: ProposalOutcome, madeAt time: Int64) {
+    /// - Parameter time: when the proposal was made.
+    func ended(_ outcome: ProposalOutcome, madeAt time: WallTime) {
         if lost == 0 { waitingSince = time }
         lost = outcome == .overtaken ? lost + 1 : 0
         guard isOurs, outcome != .overtaken else { return }
@@ -48,7 +49,7 @@ final class FairnessLease {
     func expire() { isOurs = false }
 
     /// Acquires the lease if that is due, and then calls `completion`.
-    func acquire(now: Int64, completion: @escaping () -> Void) {
+    func acquire(now: WallTime, completion: @escaping () -> Void) {
         guard lost >= FairnessLease.losses, now - waitingSince >= FairnessLease.minimumWait, !isOurs else {
             return completion()
         }

@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 import MartletMetadata
 
 /// Brings one proposal at a time into the log, and finds out what has become of it.
@@ -40,14 +41,14 @@ final class Proposer {
     }
 
     /// Proposes records behind the newest entry that the reader has delivered.
-    func propose(_ records: [MetadataRecord], now: Int64, completion: @escaping (ProposalOutcome) -> Void) {
+    func propose(_ records: [MetadataRecord], now: WallTime, completion: @escaping (ProposalOutcome) -> Void) {
         precondition(current == nil, "one proposal at a time")
         let predecessor = reader.newest
         let id = client.makeID()
         let bytes = RecordList.encode(records)
         let entry = StoredEntry(
             id: id, predecessor: predecessor.id, firstOffset: predecessor.endOffset,
-            controllerEpoch: max(predecessor.position.controllerEpoch, 1), time: now,
+            controllerEpoch: max(predecessor.position.controllerEpoch, 1), time: now.timestamp,
             recordCount: UInt32(records.count), content: .records(bytes))
         current = Proposal(
             predecessor: predecessor, entry: entry, isUrgent: records.allSatisfy(\.isUrgent), completion: completion)
@@ -93,7 +94,7 @@ final class Proposer {
     private func begin(storing entry: StoredEntry) {
         guard current?.entry.id == entry.id else { return }
         current?.value = entry.encoded
-        turn.acquire(now: entry.time) { [self] in send(entry.id) }
+        turn.acquire(now: WallTime(timestamp: entry.time)) { [self] in send(entry.id) }
     }
 
     private func transaction(_ proposal: Proposal, _ value: [UInt8]) -> EtcdTransaction {
@@ -170,7 +171,7 @@ final class Proposer {
     private func end(_ id: ProposalID, _ outcome: ProposalOutcome) {
         guard let proposal = current, proposal.entry.id == id else { return }
         current = nil
-        if proposal.value != nil { turn.ended(outcome, madeAt: proposal.entry.time) }
+        if proposal.value != nil { turn.ended(outcome, madeAt: WallTime(timestamp: proposal.entry.time)) }
         if outcome == .overtaken, let body = proposal.body {
             client.run(EtcdTransaction([.delete(body)]), attempts: 1) { _ in }
         }

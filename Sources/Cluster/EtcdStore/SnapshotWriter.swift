@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 import MartletMetadata
 
 /// Writes snapshots, and deletes what they make superfluous: the last two snapshots and the entries behind them stay. When history is
@@ -45,9 +46,9 @@ final class SnapshotWriter {
         uncovered?.size += size
     }
 
-    func wantsSnapshot(now: Int64) -> Bool {
+    func wantsSnapshot(now: WallTime) -> Bool {
         guard !isBusy, let uncovered else { return false }
-        return uncovered.size >= threshold || now - uncovered.time >= SnapshotWriter.snapshotInterval
+        return uncovered.size >= threshold || now.ageMs(of: uncovered.time) >= SnapshotWriter.snapshotInterval
     }
 
     // MARK: Writing

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCryptography
 
 /// A login that stands for its owner for a limited time (KIP-48). Its password is an HMAC of its id, which is not stored.
@@ -28,12 +29,12 @@ public struct DelegationToken: Sendable, Equatable {
         return Self.fingerprint(hmac: hmac) == fingerprint ? hmac : nil
     }
 
-    public func hasExpired(at nowMs: Int64) -> Bool { expiryMs < nowMs }
+    public func hasExpired(at now: WallTime) -> Bool { expiryMs < now.timestamp }
 
     public var principals: [Principal] { [owner, requester] + renewers }
 
-    public mutating func expire(after periodMs: Int64, from nowMs: Int64) {
-        expiryMs = min(latestExpiryMs, Int64(clamping: Int128(nowMs) + Int128(periodMs)))
+    public mutating func expire(after periodMs: Int64, from now: WallTime) {
+        expiryMs = min(latestExpiryMs, Int64(clamping: Int128(now.timestamp) + Int128(periodMs)))
     }
 }
 

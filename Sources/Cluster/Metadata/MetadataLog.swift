@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 
 /// The log of the cluster's metadata. All followers see the same entries in the same order.
 ///
@@ -20,19 +21,18 @@ public protocol MetadataLog: AnyObject {
     ///   - records: the records of one decision, or of several decisions that were made one after the other. If there
     ///     are none, nothing is appended, and the outcome tells whether `predecessor` is the newest entry.
     ///   - predecessor: the newest entry at the time of the decision.
-    ///   - now: milliseconds since 1970.
     ///   - completion: runs after the follower has got the new entry, or the other entries that came first.
     func propose(
-        _ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64,
+        _ records: [MetadataRecord], behind predecessor: ProposalID, now: WallTime,
         completion: @escaping (ProposalOutcome) -> Void)
 
     /// Whether a new snapshot should be written, because of the size of the entries since the last one, or of its age.
-    func wantsSnapshot(now: Int64) -> Bool
+    func wantsSnapshot(now: WallTime) -> Bool
 
     /// Stores a snapshot of an image. The entries that lead to it may then be dropped.
     ///
     /// - Parameter completion: gets the reason if no snapshot was written. The log goes on without it.
-    func writeSnapshot(of image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void)
+    func writeSnapshot(of image: ClusterImage, now: WallTime, completion: @escaping (_ problem: String?) -> Void)
 
     /// Removes all entries and snapshots before an offset, because they have secrets. A snapshot takes their place.
     ///
@@ -40,13 +40,13 @@ public protocol MetadataLog: AnyObject {
     ///   - image: that of the newest entry, which ends at `offset` or later.
     ///   - completion: gets the reason if they may still be there. The call can be repeated.
     func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64,
+        before offset: Int64, keeping image: ClusterImage, now: WallTime,
         completion: @escaping (_ problem: String?) -> Void)
 
     /// Closes the log after all earlier calls have been completed. Later proposals are refused.
     ///
     /// - Parameter completion: gets the reason if the log could not be closed cleanly.
-    func close(now: Int64, completion: @escaping (_ problem: String?) -> Void)
+    func close(now: WallTime, completion: @escaping (_ problem: String?) -> Void)
 }
 
 /// The outcome of a proposal.

@@ -36,7 +36,7 @@ extension StoppedBroker {
     package func store(restored image: ClusterImage, on loop: EventLoop, completion: @escaping ((any Error)?) -> Void) {
         do {
             guard let founder = try makeFounder(on: loop) else {
-                try writeToDirectory(image, now: loop.wallClockMs)
+                try writeToDirectory(image, now: loop.wallTime)
                 return completion(nil)
             }
             founder.found(with: image) { result in
@@ -73,7 +73,7 @@ extension StoppedBroker {
         }
     }
 
-    private func writeToDirectory(_ image: ClusterImage, now: Int64) throws {
+    private func writeToDirectory(_ image: ClusterImage, now: WallTime) throws {
         let path = configuration.logDirectories[0]
         let directory = try LogDirectory.open(path, fileSystem, clusterID: nil, nodeID: nil, newID: .zero)
         defer { directory.release() }

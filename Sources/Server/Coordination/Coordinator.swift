@@ -1,4 +1,5 @@
 public import MartletBytes
+import MartletClocks
 public import MartletCollections
 
 /// Runs one machine over one partition of a replicated log, without touching the log itself.
@@ -16,7 +17,7 @@ public final class Coordinator<Machine: CoordinatorMachine> {
     @usableFromInline let ids: () -> UUID
     /// Returns the deadline of a timer, for `Effects.deadline(of:)`. Stored, so that decisions do not allocate the
     /// closure again.
-    @usableFromInline var deadline: (Machine.Timer) -> Int64? = { _ in nil }
+    @usableFromInline var deadline: (Machine.Timer) -> MonotonicTime? = { _ in nil }
     @usableFromInline var isLoaded = false
     @usableFromInline var isReleasing = false
 
@@ -101,8 +102,8 @@ public final class Coordinator<Machine: CoordinatorMachine> {
         decide(at: now) { $0.handle(command, from: token, &$1) }
     }
 
-    /// The earliest time, by `CoordinatorTime.clock`, at which `wake` can have something to do.
-    @inlinable public var nextDeadline: Int64? { timers.next }
+    /// The earliest time at which `wake` can have something to do.
+    @inlinable public var nextDeadline: MonotonicTime? { timers.next }
 
     /// Handles the deadlines that have passed, at most as many as are set now. So the call ends even if the machine
     /// sets new deadlines for the same moment; the next call handles those.

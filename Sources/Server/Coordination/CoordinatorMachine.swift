@@ -1,13 +1,14 @@
 public import MartletBytes
+import MartletClocks
 
 /// The current time, by two clocks.
 public struct CoordinatorTime: Sendable, Hashable {
-    /// Milliseconds of a monotonic clock. Deadlines are set by this clock.
-    public var clock: Int64
-    /// Milliseconds since 1970. Records store this time.
-    public var wall: Int64
+    /// Deadlines are set by this clock.
+    public var clock: MonotonicTime
+    /// Records store this time.
+    public var wall: WallTime
 
-    public init(clock: Int64, wall: Int64) {
+    public init(clock: MonotonicTime, wall: WallTime) {
         self.clock = clock
         self.wall = wall
     }
@@ -101,7 +102,7 @@ public struct Effects<Machine: CoordinatorMachine> {
     /// Set by a decision whose records are part of a producer's transaction, or that writes a marker and no records.
     public var transaction: TransactionPart?
     @usableFromInline let ids: () -> UUID
-    @usableFromInline let deadline: (Machine.Timer) -> Int64?
+    @usableFromInline let deadline: (Machine.Timer) -> MonotonicTime?
 
     @usableFromInline var current: StateVersion
     @usableFromInline var records: [Machine.Record] = []
@@ -109,11 +110,11 @@ public struct Effects<Machine: CoordinatorMachine> {
     @usableFromInline var separations: [Int] = []
     @usableFromInline var replies: [(token: ReplyToken, reply: Machine.Reply)] = []
     @usableFromInline var notes: [Machine.Note] = []
-    @usableFromInline var timers: [(timer: Machine.Timer, deadline: Int64?)] = []
+    @usableFromInline var timers: [(timer: Machine.Timer, deadline: MonotonicTime?)] = []
 
     @inlinable init(
         now: CoordinatorTime, version: StateVersion, ids: @escaping () -> UUID,
-        deadline: @escaping (Machine.Timer) -> Int64?
+        deadline: @escaping (Machine.Timer) -> MonotonicTime?
     ) {
         self.now = now
         current = version
@@ -143,14 +144,13 @@ public struct Effects<Machine: CoordinatorMachine> {
 
     /// - Parameter wait: milliseconds.
     @inlinable public mutating func schedule(_ timer: Machine.Timer, after wait: Int64) {
-        let (deadline, overflow) = now.clock.addingReportingOverflow(max(wait, 0))
-        timers.append((timer, overflow ? .max : deadline))
+        timers.append((timer, now.clock + .milliseconds(max(wait, 0))))
     }
 
     @inlinable public mutating func cancel(_ timer: Machine.Timer) { timers.append((timer, nil)) }
 
-    /// The deadline of a timer, by `CoordinatorTime.clock`, as it was before this decision; nil if it is not set.
-    @inlinable public func deadline(of timer: Machine.Timer) -> Int64? { deadline(timer) }
+    /// The deadline of a timer as it was before this decision; nil if it is not set.
+    @inlinable public func deadline(of timer: Machine.Timer) -> MonotonicTime? { deadline(timer) }
 
     /// Returns a new unique id.
     @inlinable public func makeID() -> UUID { ids() }

@@ -1,10 +1,12 @@
+import MartletClocks
+
 /// Deadlines by name, in a heap. Moving a deadline to a later time, as every heartbeat does, costs one look-up.
 @usableFromInline
 struct DeadlineTable<Name: Hashable> {
-    /// The deadline of each name, in milliseconds.
-    @usableFromInline var deadlines: [Name: Int64] = [:]
+    /// The deadline of each name.
+    @usableFromInline var deadlines: [Name: MonotonicTime] = [:]
     /// A heap with one or more entries for each name. The earliest entry of a name is never later than its deadline.
-    @usableFromInline var heap: [(deadline: Int64, name: Name)] = []
+    @usableFromInline var heap: [(deadline: MonotonicTime, name: Name)] = []
 
     @inlinable var count: Int { deadlines.count }
     var heapSize: Int { heap.count }
@@ -12,21 +14,21 @@ struct DeadlineTable<Name: Hashable> {
     @inlinable init() {}
 
     /// The earliest time at which a deadline can pass.
-    @inlinable var next: Int64? { heap.first?.deadline }
+    @inlinable var next: MonotonicTime? { heap.first?.deadline }
 
-    @inlinable mutating func set(_ name: Name, _ deadline: Int64) {
+    @inlinable mutating func set(_ name: Name, _ deadline: MonotonicTime) {
         let previous = deadlines.updateValue(deadline, forKey: name)
         if let previous, previous <= deadline { return }
         push(deadline, name)
         if heap.count > 2 * deadlines.count + 64 { rebuild() }
     }
 
-    @inlinable func deadline(of name: Name) -> Int64? { deadlines[name] }
+    @inlinable func deadline(of name: Name) -> MonotonicTime? { deadlines[name] }
 
     @inlinable mutating func cancel(_ name: Name) { deadlines[name] = nil }
 
     /// Removes and returns a name whose deadline has passed.
-    @inlinable mutating func pop(at now: Int64) -> Name? {
+    @inlinable mutating func pop(at now: MonotonicTime) -> Name? {
         while let first = heap.first, first.deadline <= now {
             removeFirst()
             guard let deadline = deadlines[first.name] else { continue }
@@ -45,7 +47,7 @@ struct DeadlineTable<Name: Hashable> {
         for (name, deadline) in deadlines { push(deadline, name) }
     }
 
-    @inlinable mutating func push(_ deadline: Int64, _ name: Name) {
+    @inlinable mutating func push(_ deadline: MonotonicTime, _ name: Name) {
         heap.append((deadline, name))
         var child = heap.count - 1
         while child > 0 {

@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// The budgets for creating and deleting partitions (KIP-599), kept by the thread that decides on these requests.
 public struct MutationQuotas: Sendable {
     /// The budget of a client while one of its requests is decided on.
@@ -7,13 +9,14 @@ public struct MutationQuotas: Sendable {
         /// it.
         private let isStrict: Bool
         private let window: QuotaWindow
-        private let now: Int64
+        private let now: MonotonicTime
         fileprivate var bucket: TokenBucket
         /// How long the client has to pause, in milliseconds.
         public private(set) var throttleMs: Int64 = 0
 
-        fileprivate init(_ bucket: TokenBucket, _ quota: ClientQuota, isStrict: Bool, now: Int64, _ window: QuotaWindow)
-        {
+        fileprivate init(
+            _ bucket: TokenBucket, _ quota: ClientQuota, isStrict: Bool, now: MonotonicTime, _ window: QuotaWindow
+        ) {
             self.bucket = bucket
             self.quota = quota
             self.isStrict = isStrict
@@ -38,7 +41,7 @@ public struct MutationQuotas: Sendable {
 
     private struct Entry {
         var bucket = TokenBucket()
-        var lastUse: Int64
+        var lastUse: MonotonicTime
     }
 
     private let window: QuotaWindow
@@ -50,13 +53,13 @@ public struct MutationQuotas: Sendable {
         self.capacity = max(capacity, 1)
     }
 
-    public func budget(_ quota: ClientQuota, isStrict: Bool, now: Int64) -> Budget {
+    public func budget(_ quota: ClientQuota, isStrict: Bool, now: MonotonicTime) -> Budget {
         Budget(entries[quota.key]?.bucket ?? TokenBucket(), quota, isStrict: isStrict, now: now, window)
     }
 
     /// Stores the budget after the decision. If there are more than `capacity` budgets, those that were unused for
     /// longest are dropped.
-    public mutating func settle(_ budget: Budget, now: Int64) {
+    public mutating func settle(_ budget: Budget, now: MonotonicTime) {
         if entries.count >= capacity, entries[budget.key] == nil {
             let oldest = entries.sorted { $0.value.lastUse < $1.value.lastUse }.prefix(max(capacity / 8, 1))
             for (key, _) in oldest { entries[key] = nil }

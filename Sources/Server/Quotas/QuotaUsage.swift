@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// The measured use of each quota, in a table of limited size.
 ///
 /// Each shard has such a table for the whole broker. It counts the use of its own connections at once, and that of
@@ -22,13 +24,13 @@ public struct QuotaUsage<Key: Hashable & Sendable>: Sendable {
 
     private struct Entry {
         var sensor = RateSensor()
-        var lastUse: Int64
+        var lastUse: MonotonicTime
         var throttledMs = RateSensor()
         var throttles = RateSensor()
 
-        init(at now: Int64) { lastUse = now }
+        init(at now: MonotonicTime) { lastUse = now }
 
-        mutating func count(_ amount: Double, now: Int64, _ window: QuotaWindow) {
+        mutating func count(_ amount: Double, now: MonotonicTime, _ window: QuotaWindow) {
             sensor.record(amount, now: now, window)
             lastUse = now
         }
@@ -37,7 +39,7 @@ public struct QuotaUsage<Key: Hashable & Sendable>: Sendable {
     public let window: QuotaWindow
     private let capacity: Int
     private let reports: Bool
-    private let idleMs: Int64 = 3_600_000
+    private let idleTime = Interval.seconds(3_600)
     /// The window of Kafka's averages.
     private let throttleWindow = QuotaWindow(samples: 2, sampleMs: 30_000)
     private var entries: [Key: Entry] = [:]
@@ -54,11 +56,9 @@ public struct QuotaUsage<Key: Hashable & Sendable>: Sendable {
 
     /// Counts an amount that was used. A negative amount takes back what was counted before.
     ///
-    /// - Parameters:
-    ///   - limit: per second, above 0.
-    ///   - now: milliseconds of a monotonic clock.
+    /// - Parameter limit: per second, above 0.
     /// - Returns: how long the client has to pause, in milliseconds; 0 if it is within the limit.
-    public mutating func record(_ amount: Double, of key: Key, limit: Double, now: Int64) -> Int64 {
+    public mutating func record(_ amount: Double, of key: Key, limit: Double, now: MonotonicTime) -> Int64 {
         if reports { unreported[key, default: 0] += amount }
         let window = window
         return withEntry(of: key, now: now) { entry in
@@ -68,7 +68,7 @@ public struct QuotaUsage<Key: Hashable & Sendable>: Sendable {
     }
 
     /// Records the throttle time that a client was given.
-    public mutating func throttled(_ key: Key, ms: Int64, now: Int64) {
+    public mutating func throttled(_ key: Key, ms: Int64, now: MonotonicTime) {
         let window = throttleWindow
         withEntry(of: key, now: now) { entry in
             entry.lastUse = now
@@ -86,7 +86,7 @@ public struct QuotaUsage<Key: Hashable & Sendable>: Sendable {
     }
 
     /// Counts the use of another shard's clients.
-    public mutating func add(_ reports: [Report], now: Int64) {
+    public mutating func add(_ reports: [Report], now: MonotonicTime) {
         let window = window
         for report in reports {
             withEntry(of: report.key, now: now) { $0.count(report.amount, now: now, window) }
@@ -96,7 +96,7 @@ public struct QuotaUsage<Key: Hashable & Sendable>: Sendable {
     // MARK: - Looking
 
     /// All measures, in no particular order.
-    public func measures(now: Int64) -> [Measure] {
+    public func measures(now: MonotonicTime) -> [Measure] {
         entries.map { key, entry in
             Measure(
                 key: key, rate: entry.sensor.rate(now: now, window),
@@ -106,19 +106,19 @@ public struct QuotaUsage<Key: Hashable & Sendable>: Sendable {
     }
 
     /// Drops the measures without use for an hour.
-    public mutating func expire(now: Int64) {
-        for (key, entry) in entries where now - entry.lastUse >= idleMs { entries[key] = nil }
+    public mutating func expire(now: MonotonicTime) {
+        for (key, entry) in entries where now - entry.lastUse >= idleTime { entries[key] = nil }
     }
 
     // MARK: - Keeping
 
-    private mutating func withEntry<Value>(of key: Key, now: Int64, _ body: (inout Entry) -> Value) -> Value {
+    private mutating func withEntry<Value>(of key: Key, now: MonotonicTime, _ body: (inout Entry) -> Value) -> Value {
         if entries.count >= capacity, entries[key] == nil { evictIfFull(now: now) }
         return body(&entries[key, default: Entry(at: now)])
     }
 
     /// Drops an eighth of the measures, so that the next new measures need no search.
-    private mutating func evictIfFull(now: Int64) {
+    private mutating func evictIfFull(now: MonotonicTime) {
         expire(now: now)
         guard entries.count >= capacity else { return }
         let oldest = entries.sorted { $0.value.lastUse < $1.value.lastUse }.prefix(max(capacity / 8, 1))

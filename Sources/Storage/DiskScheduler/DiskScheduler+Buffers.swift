@@ -40,7 +40,7 @@ extension DiskScheduler {
     ///
     /// The entries of a directory are made together, because the buffers point into their memory (`BufferedLogs`).
     func bufferStaged(of clients: [any DiskClient]) {
-        let now = shard.wallClockMs
+        let now = shard.wallTime
         let mayBeginBuffers = clients.count >= limits.fewestLogs
         for index in directories.indices {
             guard let queue = directories[index].writeAhead, directories[index].buffers.hasSpace else { continue }
@@ -63,7 +63,7 @@ extension DiskScheduler {
     }
 
     /// Gives each log its batches in `entries`. Clients are notified only afterwards, since they may append more.
-    private func buffer(_ clients: [any DiskClient], in entries: Buffer, directory index: Int, now: Int64) {
+    private func buffer(_ clients: [any DiskClient], in entries: Buffer, directory index: Int, now: WallTime) {
         var beginning: [(client: any DiskClient, offset: Int64)] = []
         var writes: [(offsets: Range<Int64>, copy: [Buffer]?)] = []
         writes.reserveCapacity(clients.count)

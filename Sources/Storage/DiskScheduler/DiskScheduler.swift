@@ -241,7 +241,7 @@ public final class DiskScheduler {
             isLogged = route == .logged
             if isLogged { queue.add(CollectionOfOne(client)) }
         }
-        log.writeCompleted(now: shard.wallClockMs, isLogged: isLogged)
+        log.writeCompleted(now: shard.wallTime, isLogged: isLogged)
         statistics.writes += 1
         statistics.bytesWritten += bytes
         guard !log.isRetired else { return }
@@ -295,7 +295,7 @@ public final class DiskScheduler {
     /// Takes the syncs that are due. A sync covers only what is in the files, so buffers are flushed first.
     private func takeSyncs(of clients: [any DiskClient]) -> [ClientSync] {
         guard !clients.isEmpty else { return [] }
-        let now = shard.wallClockMs
+        let now = shard.wallTime
         var syncs: [ClientSync] = []
         for client in clients where client.log.isSyncDue(now: now) {
             let isBufferEmpty = flushInBackground(client)

@@ -1,4 +1,5 @@
 public import MartletBytes
+import MartletClocks
 
 /// A follower's progress, as the partition's leader knows it. Each new leader epoch resets it.
 public struct FollowerProgress: Sendable, Equatable {
@@ -9,24 +10,24 @@ public struct FollowerProgress: Sendable, Equatable {
     /// The follower has all records below this offset, as durable as the topic demands. -1 until it has fetched in this
     /// leader epoch without a divergence. Never above the end of the leader's log.
     public private(set) var durableOffset: Int64 = -1
-    /// When the follower last had all records that the leader had, in milliseconds of the leader's monotonic clock.
-    public internal(set) var caughtUpAt: Int64
+    /// When the follower last had all records that the leader had.
+    public internal(set) var caughtUpAt: MonotonicTime
     /// Where the follower's log starts, also after a restart.
     private(set) var logStartOffset: Int64 = 0
-    private var lastFetchAt: Int64 = -1
+    private var lastFetchAt = MonotonicTime.distantPast
     /// The end of the leader's log at the time of the last fetch.
     private var endAtLastFetch: Int64 = .max
 
     /// - Parameter now: the beginning of the leader epoch. The follower gets as much time as one that has just caught
     ///   up.
-    init(_ node: NodeID, now: Int64) {
+    init(_ node: NodeID, now: MonotonicTime) {
         self.node = node
         caughtUpAt = now
     }
 
     /// The follower fetches the records from `offset` on: it has all before.
     mutating func fetched(
-        from offset: Int64, logStartOffset: Int64, _ epoch: BrokerEpoch, logEndOffset: Int64, now: Int64
+        from offset: Int64, logStartOffset: Int64, _ epoch: BrokerEpoch, logEndOffset: Int64, now: MonotonicTime
     ) {
         precondition(offset <= logEndOffset, "a follower has nothing that the leader does not have")
         // A request of the broker's last run may still have been waiting here, if its machine died without a word.
@@ -47,5 +48,7 @@ public struct FollowerProgress: Sendable, Equatable {
     mutating func revert(to endOffset: Int64) { durableOffset = min(durableOffset, endOffset) }
 
     /// A follower that has everything is caught up, although it need not fetch while nothing is appended.
-    mutating func look(logEndOffset: Int64, now: Int64) { if durableOffset >= logEndOffset { caughtUpAt = now } }
+    mutating func look(logEndOffset: Int64, now: MonotonicTime) {
+        if durableOffset >= logEndOffset { caughtUpAt = now }
+    }
 }

@@ -1,5 +1,6 @@
 import MartletBugInjection
 public import MartletBytes
+import MartletClocks
 
 /// What the leader of a partition knows of its other replicas, and which of them are in sync.
 ///
@@ -25,13 +26,14 @@ public struct LeaderRole: Sendable {
     private var isUncertain = false
     private var isProposing = false
     /// After a refusal no proposal is made before this time.
-    private var pausedUntil: Int64 = .min
-    private static let pause: Int64 = 500
+    private var pausedUntil = MonotonicTime.distantPast
+    private static let pause = Interval.milliseconds(500)
 
-    /// - Parameters:
-    ///   - node: the leader itself.
-    ///   - now: milliseconds of a monotonic clock.
-    init(_ assignment: ReplicaAssignment, node: NodeID, logStartOffset: Int64 = 0, logEndOffset: Int64, now: Int64) {
+    /// - Parameter node: the leader itself.
+    init(
+        _ assignment: ReplicaAssignment, node: NodeID, logStartOffset: Int64 = 0, logEndOffset: Int64,
+        now: MonotonicTime
+    ) {
         precondition(assignment.role == .leader, "only a leader tracks followers")
         self.node = node
         self.logStartOffset = logStartOffset
@@ -45,7 +47,7 @@ public struct LeaderRole: Sendable {
     }
 
     /// The metadata has a newer state of the same leader epoch.
-    mutating func apply(_ assignment: ReplicaAssignment, now: Int64) {
+    mutating func apply(_ assignment: ReplicaAssignment, now: MonotonicTime) {
         precondition(assignment.leaderEpoch == leaderEpoch, "each leader epoch has a role of its own")
         guard assignment.partitionEpoch > partitionEpoch else { return }
         partitionEpoch = assignment.partitionEpoch
@@ -101,7 +103,8 @@ public struct LeaderRole: Sendable {
     ///
     /// - Parameter logStartOffset: where the follower's log starts.
     mutating func fetched(
-        _ node: NodeID, _ epoch: BrokerEpoch, from offset: Int64, logStartOffset: Int64, logEndOffset: Int64, now: Int64
+        _ node: NodeID, _ epoch: BrokerEpoch, from offset: Int64, logStartOffset: Int64, logEndOffset: Int64,
+        now: MonotonicTime
     ) {
         guard let place = followers.firstIndex(where: { $0.node == node }) else { return }
         followers[place].fetched(
@@ -151,7 +154,7 @@ public struct LeaderRole: Sendable {
     /// 1. A partition is idle for an hour, and nobody updates the times of its followers.
     /// 2. A record arrives, and the check for lag comes before the followers' next fetch.
     /// 3. They seem to have lagged for an hour, and are removed from the in-sync replicas.
-    mutating func resumeAfterIdle(now: Int64) {
+    mutating func resumeAfterIdle(now: MonotonicTime) {
         for place in followers.indices { followers[place].caughtUpAt = now }
     }
 
@@ -164,7 +167,7 @@ public struct LeaderRole: Sendable {
     ///   - maximumLag: how long a follower may lack records, in milliseconds (`replica.lag.time.max.ms`).
     ///   - isActive: whether the broker is registered with this epoch, unfenced and not stopping.
     mutating func proposal(
-        highWatermark: Int64, logEndOffset: Int64, now: Int64, maximumLag: Int64,
+        highWatermark: Int64, logEndOffset: Int64, now: MonotonicTime, maximumLag: Interval,
         isActive: (NodeID, BrokerEpoch) -> Bool
     ) -> [(node: NodeID, epoch: BrokerEpoch)]? {
         var wanted: [(node: NodeID, epoch: BrokerEpoch)] = [(node, .unknown)]
@@ -192,7 +195,7 @@ public struct LeaderRole: Sendable {
 
     /// - Parameter isRefused: whether it is certain that the metadata does not have the change. Otherwise the replicas
     ///   that it adds go on holding back the high watermark.
-    mutating func proposalEnded(isRefused: Bool, now: Int64) {
+    mutating func proposalEnded(isRefused: Bool, now: MonotonicTime) {
         isProposing = false
         guard isRefused else {
             isUncertain = !joining.isEmpty

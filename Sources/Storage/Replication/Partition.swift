@@ -1,5 +1,6 @@
 import MartletBugInjection
 public import MartletBytes
+import MartletClocks
 public import MartletLogStorage
 
 /// The replica of a partition that this broker has: the log, the high watermark, and the requests and readers that wait
@@ -63,10 +64,8 @@ public final class Partition {
     // MARK: Roles
 
     /// Applies the role and epochs from the metadata. Older states than the present one are ignored.
-    ///
-    /// - Parameter now: milliseconds of a monotonic clock.
     public func apply(
-        _ assignment: ReplicaAssignment, now: Int64, into acknowledgements: inout [Acknowledgement]
+        _ assignment: ReplicaAssignment, now: MonotonicTime, into acknowledgements: inout [Acknowledgement]
     ) -> RoleChange {
         guard !isClosed, assignment.leaderEpoch >= leaderEpoch else { return .none }
         if assignment.role == role, assignment.leaderEpoch == leaderEpoch {
@@ -131,7 +130,7 @@ public final class Partition {
     ///
     /// - Parameter logStartOffset: where the follower's log starts.
     public func followerFetched(
-        _ node: NodeID, _ epoch: BrokerEpoch, from offset: Int64, logStartOffset: Int64, now: Int64,
+        _ node: NodeID, _ epoch: BrokerEpoch, from offset: Int64, logStartOffset: Int64, now: MonotonicTime,
         into acknowledgements: inout [Acknowledgement]
     ) {
         leadership?.fetched(
@@ -141,10 +140,9 @@ public final class Partition {
 
     /// Notes that followers may lag from now on, since the log or the replicas have changed.
     ///
-    /// - Parameter now: milliseconds of a monotonic clock.
     /// - Returns: true if they were not watched before. The caller then asks for a `proposal` regularly, until
     ///   `stopWatchingFollowersIfIdle` is true.
-    public func beginWatchingFollowers(now: Int64) -> Bool {
+    public func beginWatchingFollowers(now: MonotonicTime) -> Bool {
         guard !areFollowersWatched, leadership?.followers.isEmpty == false else { return false }
         areFollowersWatched = true
         leadership?.resumeAfterIdle(now: now)
@@ -167,7 +165,7 @@ public final class Partition {
     ///   - maximumLag: `replica.lag.time.max.ms`.
     ///   - isActive: whether the broker is registered with this epoch, unfenced and not stopping.
     public func proposal(
-        now: Int64, maximumLag: Int64, isActive: (NodeID, BrokerEpoch) -> Bool
+        now: MonotonicTime, maximumLag: Interval, isActive: (NodeID, BrokerEpoch) -> Bool
     ) -> InSyncProposal? {
         let wanted = leadership?.proposal(
             highWatermark: highWatermark, logEndOffset: log.logEndOffset, now: now, maximumLag: maximumLag,
@@ -182,7 +180,7 @@ public final class Partition {
     /// - Parameters:
     ///   - epoch: the leader epoch of the proposal.
     ///   - isRefused: whether it is certain that the metadata does not have the change.
-    public func proposalEnded(of epoch: LeaderEpoch, isRefused: Bool, now: Int64) {
+    public func proposalEnded(of epoch: LeaderEpoch, isRefused: Bool, now: MonotonicTime) {
         if epoch == leaderEpoch { leadership?.proposalEnded(isRefused: isRefused, now: now) }
     }
 

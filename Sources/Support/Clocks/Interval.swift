@@ -5,9 +5,9 @@ public struct Interval: Hashable, Sendable {
     @inlinable
     public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
-    public static let zero = Interval(nanoseconds: 0)
+    @inlinable public static var zero: Interval { Interval(nanoseconds: 0) }
     /// Longer than any timeout.
-    public static let forever = Interval(nanoseconds: .max)
+    @inlinable public static var forever: Interval { Interval(nanoseconds: .max) }
 
     @inlinable public static func nanoseconds(_ count: Int64) -> Interval { Interval(nanoseconds: count) }
     @inlinable public static func microseconds(_ count: Int64) -> Interval { Interval(count, times: 1_000) }
@@ -22,6 +22,8 @@ public struct Interval: Hashable, Sendable {
 
     /// Whole milliseconds, rounded down.
     @inlinable public var milliseconds: Int64 { nanoseconds / 1_000_000 }
+    /// Whole milliseconds, rounded up.
+    @inlinable public var millisecondsRoundedUp: Int64 { milliseconds + (nanoseconds % 1_000_000 > 0 ? 1 : 0) }
 }
 
 extension Interval: Comparable {
@@ -34,7 +36,7 @@ extension Interval: Comparable {
 
     @inlinable
     public static func - (left: Interval, right: Interval) -> Interval {
-        left + Interval(right.nanoseconds, times: -1)
+        Interval(nanoseconds: left.nanoseconds.saturatingSubtract(right.nanoseconds))
     }
 
     @inlinable
@@ -46,5 +48,11 @@ extension Int64 {
     func saturatingAdd(_ other: Int64) -> Int64 {
         let (sum, overflow) = addingReportingOverflow(other)
         return overflow ? (other < 0 ? .min : .max) : sum
+    }
+
+    @inlinable
+    func saturatingSubtract(_ other: Int64) -> Int64 {
+        let (difference, overflow) = subtractingReportingOverflow(other)
+        return overflow ? (other < 0 ? .max : .min) : difference
     }
 }

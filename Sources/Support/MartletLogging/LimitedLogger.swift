@@ -1,15 +1,17 @@
+import MartletClocks
+
 /// A logger for events that clients can cause in any number. It writes a limited number of lines of each message in a
 /// second. After that second it logs how many lines were omitted.
 public struct LimitedLogger: Sendable {
     private struct Kind {
         let message: String
         let level: LogLevel
-        var began: Int64
+        var began: MonotonicTime
         var written = 0
         var omitted = 0
     }
 
-    private static let second: Int64 = 1_000
+    private static let second = Interval.seconds(1)
 
     public let logger: Logger
     private let limit: Int
@@ -21,26 +23,24 @@ public struct LimitedLogger: Sendable {
         self.limit = limit
     }
 
-    /// - Parameters:
-    ///   - message: one of a small number of fixed texts. Anything that differs from line to line belongs in the
-    ///     metadata.
-    ///   - now: milliseconds of a monotonic clock.
-    public mutating func info(_ message: String, at now: Int64, metadata: @autoclosure () -> LogMetadata) {
+    /// - Parameter message: one of a small number of fixed texts. Anything that differs from line to line belongs in the
+    ///   metadata.
+    public mutating func info(_ message: String, at now: MonotonicTime, metadata: @autoclosure () -> LogMetadata) {
         log(.info, message, at: now, metadata: metadata())
     }
 
     /// Writes a warning within the same limit.
-    public mutating func warning(_ message: String, at now: Int64, metadata: @autoclosure () -> LogMetadata) {
+    public mutating func warning(_ message: String, at now: MonotonicTime, metadata: @autoclosure () -> LogMetadata) {
         log(.warning, message, at: now, metadata: metadata())
     }
 
     /// Writes an error within the same limit.
-    public mutating func error(_ message: String, at now: Int64, metadata: @autoclosure () -> LogMetadata) {
+    public mutating func error(_ message: String, at now: MonotonicTime, metadata: @autoclosure () -> LogMetadata) {
         log(.error, message, at: now, metadata: metadata())
     }
 
     private mutating func log(
-        _ level: LogLevel, _ message: String, at now: Int64, metadata: @autoclosure () -> LogMetadata
+        _ level: LogLevel, _ message: String, at now: MonotonicTime, metadata: @autoclosure () -> LogMetadata
     ) {
         guard logger.isEnabled(level) else { return }
         let place = place(of: message, level, now)
@@ -58,11 +58,11 @@ public struct LimitedLogger: Sendable {
     }
 
     /// Logs how many lines were omitted in the seconds that are over. Call it at intervals.
-    public mutating func settle(at now: Int64) {
+    public mutating func settle(at now: MonotonicTime) {
         for place in kinds.indices where now - kinds[place].began >= LimitedLogger.second { logOmitted(place) }
     }
 
-    private mutating func place(of message: String, _ level: LogLevel, _ now: Int64) -> Int {
+    private mutating func place(of message: String, _ level: LogLevel, _ now: MonotonicTime) -> Int {
         if let known = kinds.firstIndex(where: { $0.message == message }) { return known }
         kinds.append(Kind(message: message, level: level, began: now))
         return kinds.count - 1

@@ -1,3 +1,4 @@
+import MartletClocks
 import Synchronization
 
 /// The level of a label, which all loggers with this label share.
@@ -27,14 +28,14 @@ public final class LogSystem: Sendable {
     }
 
     private let state: Mutex<State>
-    private let clock: @Sendable () -> Int64
+    private let clock: @Sendable () -> WallTime
 
     /// - Parameters:
     ///   - sink: the destination of lines, by default the error stream.
     ///   - clock: returns milliseconds since 1970, by default the system's time.
     public init(
         sink: any LogSink = FileDescriptorSink.standardError, format: LogFormat = .text, level: LogLevel = .info,
-        clock: @escaping @Sendable () -> Int64 = wallClockMs
+        clock: @escaping @Sendable () -> WallTime = systemWallTime
     ) {
         state = Mutex(State(sink: sink, format: format, level: level))
         self.clock = clock
@@ -83,6 +84,7 @@ public final class LogSystem: Sendable {
 
     func write(_ level: LogLevel, _ label: String, _ message: String, _ metadata: LogMetadata) {
         let (sink, format) = state.withLock { ($0.sink, $0.format) }
-        sink.write(format.line(timeMs: clock(), level: level, label: label, message: message, metadata: metadata))
+        sink.write(
+            format.line(timeMs: clock().timestamp, level: level, label: label, message: message, metadata: metadata))
     }
 }

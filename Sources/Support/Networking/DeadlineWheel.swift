@@ -66,13 +66,13 @@ package struct DeadlineWheel {
         return true
     }
 
-    /// The action of the earliest deadline that is due at `now`; nil when there is none left.
-    package mutating func popDue(at now: Int64) -> Action? {
-        guard now >= earliest else {
-            elapsed = max(elapsed, now)
+    /// The action of the earliest deadline that is due at `millisecond`; nil when there is none left.
+    package mutating func popDue(at millisecond: Int64) -> Action? {
+        guard millisecond >= earliest else {
+            elapsed = max(elapsed, millisecond)
             return nil
         }
-        while let (start, slot) = nextSlot(), start <= now {
+        while let (start, slot) = nextSlot(), start <= millisecond {
             if start > elapsed { elapsed = start }
             let first = slots[slot].first
             if slot < 64 {
@@ -83,7 +83,7 @@ package struct DeadlineWheel {
             }
             cascade(slot)
         }
-        elapsed = max(elapsed, now)
+        elapsed = max(elapsed, millisecond)
         earliest = nextSlot()?.start ?? .max
         return nil
     }

@@ -7,8 +7,7 @@
 public protocol EventLoopProtocol: AnyObject {
     /// The time at the start of this tick.
     var now: MonotonicTime { get }
-    /// Milliseconds since 1970.
-    var wallClockMs: Int64 { get }
+    var wallTime: WallTime { get }
     /// A number that is different in each tick.
     var tickCount: Int { get }
 

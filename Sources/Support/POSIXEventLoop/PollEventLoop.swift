@@ -51,7 +51,7 @@ package final class PollEventLoop: EventLoopProtocol {
         receive(from: replies) { [unowned self] reply in completions.removeValue(forKey: reply.number)?(reply.value) }
     }
 
-    package var wallClockMs: Int64 { Self.nanoseconds(of: CLOCK_REALTIME) / 1_000_000 }
+    package var wallTime: WallTime { WallTime(timestamp: Self.nanoseconds(of: CLOCK_REALTIME) / 1_000_000) }
 
     /// Runs `handler` for each message of the inbox, and closes that when the loop ends.
     package func receive<Message>(from inbox: LoopInbox<Message>, _ handler: @escaping (Message) -> Void) {
@@ -83,7 +83,7 @@ package final class PollEventLoop: EventLoopProtocol {
 
     @discardableResult
     package func schedule(after wait: Interval, _ action: @escaping () -> Void) -> DeadlineToken {
-        wheel.schedule(at: Self.millisecondsRoundedUp(now + wait - origin), action)
+        wheel.schedule(at: (now + wait - origin).millisecondsRoundedUp, action)
     }
 
     package func cancel(_ token: DeadlineToken) { wheel.cancel(token) }
@@ -152,11 +152,8 @@ package final class PollEventLoop: EventLoopProtocol {
         guard !isTickRequested, deferred.isEmpty else { return 0 }
         guard let due = wheel.nextDue else { return -1 }
         let current = MonotonicTime(nanoseconds: Self.nanoseconds(of: CLOCK_MONOTONIC))
-        return Int32(clamping: max(0, Self.millisecondsRoundedUp(origin + .milliseconds(due) - current)))
-    }
-
-    private static func millisecondsRoundedUp(_ interval: Interval) -> Int64 {
-        (interval + .nanoseconds(999_999)).milliseconds
+        let wait = origin + .milliseconds(due) - current
+        return Int32(clamping: max(0, wait.millisecondsRoundedUp))
     }
 
     private static func nanoseconds(of clock: clockid_t) -> Int64 {

@@ -11,6 +11,9 @@ extension Interval {
 extension MonotonicTime {
     /// Reads the kernel's clock. On an event loop use `EventLoop.now`, which is read once a tick.
     public static func current() -> MonotonicTime { MonotonicTime(nanoseconds: martlet_monotonic_ns()) }
+}
 
-    static func wallClockMilliseconds() -> Int64 { martlet_wall_ns() / 1_000_000 }
+extension WallTime {
+    /// Reads the kernel's clock. On an event loop use `EventLoop.wallTime`, which is read once a tick.
+    public static func current() -> WallTime { WallTime(timestamp: martlet_wall_ns() / 1_000_000) }
 }

@@ -47,7 +47,7 @@ public final class EventLoop {
     var slots = SlotTable()
     private let origin: MonotonicTime
     private var wheel = DeadlineWheel()
-    private var wallClock: Int64?
+    private var wallClock: WallTime?
     private var isTickRequested = false
     private(set) var isStopping = false
 
@@ -101,7 +101,7 @@ public final class EventLoop {
         self.poll = poll
         now = .current()
         origin = now
-        expiryClock = ExpiryClock(wall: MonotonicTime.wallClockMilliseconds(), monotonic: now.nanoseconds / 1_000_000)
+        expiryClock = ExpiryClock(wall: WallTime.current(), monotonic: now)
         scratch = Scratch(capacity: options.scratchBytes)
         inputBuffers = InputBufferPool(keeping: options.keptInputBytes)
         pieces = .allocate(capacity: 64)
@@ -111,16 +111,16 @@ public final class EventLoop {
 
     private var expiryClock: ExpiryClock
 
-    /// By how many milliseconds the wall clock has jumped within the last day, forward if positive.
-    public var clockJumpMs: Int64 { expiryClock.jump(wall: wallClockMs, monotonic: now.nanoseconds / 1_000_000) }
+    /// By how much the wall clock has jumped within the last day, forward if positive.
+    public var clockJump: Interval { expiryClock.jump(wall: wallTime, monotonic: now) }
 
-    /// Milliseconds since 1970, for deciding what is old enough to be deleted: see `ExpiryClock`.
-    public var expiryClockMs: Int64 { wallClockMs - max(clockJumpMs, 0) }
+    /// The time for deciding what is old enough to be deleted: see `ExpiryClock`.
+    public var expiryTime: WallTime { wallTime - max(clockJump, .zero) }
 
-    /// Milliseconds since 1970 by the wall clock, read at most once a tick.
-    public var wallClockMs: Int64 {
+    /// The wall clock, read at most once a tick.
+    public var wallTime: WallTime {
         if let wallClock { return wallClock }
-        let time = MonotonicTime.wallClockMilliseconds()
+        let time = WallTime.current()
         wallClock = time
         return time
     }
@@ -129,9 +129,7 @@ public final class EventLoop {
     /// their time; those of the same millisecond in the order in which they were set.
     @discardableResult
     public func schedule(at moment: MonotonicTime, _ action: @escaping () -> Void) -> DeadlineToken {
-        let wait = (moment - origin).nanoseconds
-        let due = wait / 1_000_000 + (wait % 1_000_000 > 0 ? 1 : 0)
-        return wheel.schedule(at: due, action)
+        wheel.schedule(at: (moment - origin).millisecondsRoundedUp, action)
     }
 
     @discardableResult

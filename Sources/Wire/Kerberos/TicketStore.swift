@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletPOSIXEventLoop
 import MartletSASL
 import Synchronization
@@ -13,21 +14,21 @@ package final class TicketStore: Sendable {
     private static let maximumRequests = 16
     private static let maximumWaitingPerHost = 1_024
     /// A ticket is not used in its last moments, because it has to be valid when it reaches the broker.
-    private static let expiryMarginMs: Int64 = 2_000
+    private static let expiryMargin = Interval.seconds(2)
     /// The pause after a failed request, and the least age at which a refused ticket is replaced.
-    private static let retryIntervalMs: Int64 = 1_000
+    private static let retryInterval = Interval.seconds(1)
 
     private struct Entry {
         var ticket: ServiceTicket?
         var failure: KerberosError?
-        /// When the last request began, in milliseconds since 1970.
-        var requestedAtMs: Int64 = 0
+        /// When the last request began.
+        var requestedAt = WallTime.distantPast
         /// Those who wait for the request that is under way; nil if there is none.
         var waiting: [Reply]?
 
         /// False also if the clock has been set back.
-        func wasRequested(within intervalMs: Int64, of nowMs: Int64) -> Bool {
-            requestedAtMs <= nowMs && nowMs < requestedAtMs + intervalMs
+        func wasRequested(within interval: Interval, of now: WallTime) -> Bool {
+            requestedAt <= now && now < requestedAt + interval
         }
     }
 
@@ -49,40 +50,40 @@ package final class TicketStore: Sendable {
         renewalFraction = min(login.renewal.windowFactor + .random(in: 0...login.renewal.jitter), 1)
     }
 
-    /// When a ticket is due to be replaced, in milliseconds since 1970.
-    package func renewalMs(of ticket: ServiceTicket) -> Int64 {
-        ticket.startMs + Int64(Double(ticket.endMs - ticket.startMs) * renewalFraction)
+    /// When a ticket is due to be replaced.
+    package func renewalTime(of ticket: ServiceTicket) -> WallTime {
+        WallTime(timestamp: ticket.startMs + Int64(Double(ticket.endMs - ticket.startMs) * renewalFraction))
     }
 
     /// Gives `reply` a valid ticket, at once or later on another thread. If that ticket is due, its replacement is requested.
-    package func get(for host: String, nowMs: Int64, reply: @escaping Reply) {
-        let decision = entries.withLock { entries in decide(for: host, nowMs: nowMs, reply: reply, in: &entries) }
+    package func get(for host: String, now: WallTime, reply: @escaping Reply) {
+        let decision = entries.withLock { entries in decide(for: host, now: now, reply: reply, in: &entries) }
         if let outcome = decision.outcome { reply(outcome) }
         if decision.startsRequest { startRequest(for: host) }
     }
 
     /// Drops a ticket that a broker has refused. The broker may have a new key, and no longer the ticket's.
-    package func discard(for host: String, nowMs: Int64) {
+    package func discard(for host: String, now: WallTime) {
         entries.withLock { entries in
-            guard let entry = entries[host], !entry.wasRequested(within: Self.retryIntervalMs, of: nowMs) else {
+            guard let entry = entries[host], !entry.wasRequested(within: Self.retryInterval, of: now) else {
                 return
             }
             entries[host]?.ticket = nil
         }
     }
 
-    private func decide(for host: String, nowMs: Int64, reply: @escaping Reply, in entries: inout [String: Entry])
+    private func decide(for host: String, now: WallTime, reply: @escaping Reply, in entries: inout [String: Entry])
         -> Decision
     {
         var entry = entries[host] ?? Entry()
         let mayRequest = entry.waiting == nil && entries.values.count { $0.waiting != nil } < Self.maximumRequests
         var decision = Decision()
-        if let ticket = entry.ticket, nowMs < ticket.endMs - Self.expiryMarginMs {
-            let pauseMs = max(login.renewal.minimumIntervalMs, Self.retryIntervalMs)
-            let isDue = nowMs >= renewalMs(of: ticket) && !entry.wasRequested(within: pauseMs, of: nowMs)
+        if let ticket = entry.ticket, now < WallTime(timestamp: ticket.endMs) - Self.expiryMargin {
+            let pause = max(.milliseconds(login.renewal.minimumIntervalMs), Self.retryInterval)
+            let isDue = now >= renewalTime(of: ticket) && !entry.wasRequested(within: pause, of: now)
             decision.outcome = .success(ticket)
             decision.startsRequest = isDue && mayRequest
-        } else if let failure = entry.failure, entry.wasRequested(within: Self.retryIntervalMs, of: nowMs) {
+        } else if let failure = entry.failure, entry.wasRequested(within: Self.retryInterval, of: now) {
             return Decision(outcome: .failure(failure))
         } else if mayRequest {
             decision.startsRequest = true
@@ -94,9 +95,9 @@ package final class TicketStore: Sendable {
             // Hosts that have never given a ticket are forgotten, so that they do not add up.
             entries = entries.filter { _, other in
                 other.ticket != nil || other.waiting != nil
-                    || other.wasRequested(within: Self.retryIntervalMs, of: nowMs)
+                    || other.wasRequested(within: Self.retryInterval, of: now)
             }
-            entry.requestedAtMs = nowMs
+            entry.requestedAt = now
             entry.failure = nil
             entry.waiting = []
         }

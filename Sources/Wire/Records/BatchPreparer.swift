@@ -1,4 +1,5 @@
 public import MartletBytes
+import MartletClocks
 
 /// A client's batch after all the work that does not need its log. It may be made on any thread.
 public final class PreparedBatch: Sendable {
@@ -42,8 +43,8 @@ public struct BatchPreparer: Sendable {
     /// - Parameters:
     ///   - field: the `records` field of one partition. It is not changed.
     ///   - version: of the Produce request.
-    ///   - now: the broker's clock, in milliseconds since 1970.
-    public func prepare(_ field: UnsafeRawBufferPointer, version: Int16, now: Int64, _ scratch: CodecScratch)
+    ///   - now: the broker's clock.
+    public func prepare(_ field: UnsafeRawBufferPointer, version: Int16, now: WallTime, _ scratch: CodecScratch)
         -> PreparedBatch
     {
         switch verify(field, by: rules, version: version, now: now, scratch) {
@@ -55,7 +56,7 @@ public struct BatchPreparer: Sendable {
     }
 
     /// As `prepare`, but nil if that would take too long for an event loop.
-    public func prepareIfCheap(_ field: UnsafeRawBufferPointer, version: Int16, now: Int64, _ scratch: CodecScratch)
+    public func prepareIfCheap(_ field: UnsafeRawBufferPointer, version: Int16, now: WallTime, _ scratch: CodecScratch)
         -> PreparedBatch?
     {
         guard BatchPreparer.isCheapToRead(field) else { return nil }
@@ -79,7 +80,7 @@ public struct BatchPreparer: Sendable {
     }
 
     private func verify(
-        _ field: UnsafeRawBufferPointer, by rules: VerificationRules, version: Int16, now: Int64,
+        _ field: UnsafeRawBufferPointer, by rules: VerificationRules, version: Int16, now: WallTime,
         _ scratch: CodecScratch
     ) -> Result<BatchFacts, BatchRejection> {
         let verifier = BatchVerifier(rules: rules, produceVersion: version, now: now, scratch: scratch)

@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// The rules for individual records.
 extension BatchVerifier {
     static let badTimestamps = "records have timestamps that the topic does not take"
@@ -50,9 +52,10 @@ extension BatchVerifier {
         if rules.timestampType == .createTime, timestamp != -1 {
             if rules.allows(timestamp: timestamp, now: now) { return nil }
             let (side, limit) =
-                timestamp > now ? ("after", rules.timestampAfterMaxMs) : ("before", rules.timestampBeforeMaxMs)
+                timestamp > now.timestamp
+                ? ("after", rules.timestampAfterMaxMs) : ("before", rules.timestampBeforeMaxMs)
             return "record \(index) has timestamp \(timestamp), more than message.timestamp.\(side).max.ms=\(limit) "
-                + "\(side) the broker's time \(now)"
+                + "\(side) the broker's time \(now.timestamp)"
         }
         return header.attributes.timestampType == .logAppendTime
             ? "the broker sets log append times, not the producer" : nil

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 
 /// Validates what a client produces to one partition, with the checks in Kafka's order.
 public struct BatchVerifier {
@@ -10,11 +11,11 @@ public struct BatchVerifier {
     public var rules: VerificationRules
     /// The version of the Produce request.
     public var produceVersion: Int16
-    /// The broker's clock, in milliseconds since 1970.
-    public var now: Int64
+    /// The broker's clock.
+    public var now: WallTime
     let scratch: CodecScratch
 
-    public init(rules: VerificationRules, produceVersion: Int16, now: Int64, scratch: CodecScratch) {
+    public init(rules: VerificationRules, produceVersion: Int16, now: WallTime, scratch: CodecScratch) {
         self.rules = rules
         self.produceVersion = produceVersion
         self.now = now
@@ -167,7 +168,7 @@ public struct BatchVerifier {
         if isRefused(header, summary) { try explain(header, records) }
         if rules.timestampType == .logAppendTime {
             return facts(
-                for: header, timestampType: .logAppendTime, maxTimestamp: now,
+                for: header, timestampType: .logAppendTime, maxTimestamp: now.timestamp,
                 indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
         }
         if header.attributes.timestampType == .logAppendTime {
@@ -185,7 +186,7 @@ public struct BatchVerifier {
     private func factsOfUnopened(_ header: RecordBatchHeader) throws(BatchRejection) -> BatchFacts {
         if rules.timestampType == .logAppendTime {
             return facts(
-                for: header, timestampType: .logAppendTime, maxTimestamp: now,
+                for: header, timestampType: .logAppendTime, maxTimestamp: now.timestamp,
                 indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: true)
         }
         guard rules.allows(timestamp: header.baseTimestamp, now: now),

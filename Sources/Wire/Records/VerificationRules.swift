@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// What a topic requires of the batches that clients send for it.
 public struct VerificationRules: Equatable, Sendable {
     /// `max.message.bytes`: the size of a batch as it is sent, header included.
@@ -31,9 +33,9 @@ public struct VerificationRules: Equatable, Sendable {
     /// Whether a record may have this timestamp when the broker's clock says `now`. -1 means no timestamp. A timestamp
     /// whose distance from `now` does not fit into 64 bits is never allowed.
     @inlinable
-    public func allows(timestamp: Int64, now: Int64) -> Bool {
+    public func allows(timestamp: Int64, now: WallTime) -> Bool {
         if timestamp == -1 { return true }
-        let (age, overflow) = now.subtractingReportingOverflow(timestamp)
+        let (age, overflow) = now.timestamp.subtractingReportingOverflow(timestamp)
         return !overflow && age <= timestampBeforeMaxMs && 0 &- age <= timestampAfterMaxMs
     }
 }

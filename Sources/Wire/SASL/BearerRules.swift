@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletTextFormats
 
 /// What the claims of a JSON Web Token (RFC 7519) must say.
@@ -29,20 +30,20 @@ public struct BearerRules: Equatable, Sendable {
         return rules
     }
 
-    /// Checks the signature and the claims of `token` at `nowMs`, in milliseconds since 1970. The caller limits its size.
+    /// Checks the signature and the claims of `token` at `now`. The caller limits its size.
     ///
-    /// - Throws: if the token is malformed, is not signed by one of `keys`, is not valid at `nowMs`, or has the wrong
+    /// - Throws: if the token is malformed, is not signed by one of `keys`, is not valid at `now`, or has the wrong
     ///   issuer, audience or no user.
-    public func identity(token: String, keys: JSONWebKeySet, nowMs: Int64) throws(SaslError) -> SaslIdentity {
-        try identity(signedClaims: keys.claims(of: token), nowMs: nowMs)
+    public func identity(token: String, keys: JSONWebKeySet, now: WallTime) throws(SaslError) -> SaslIdentity {
+        try identity(signedClaims: keys.claims(of: token), now: now)
     }
 
-    package func identity(signedClaims claims: JSON, nowMs: Int64) throws(SaslError) -> SaslIdentity {
+    package func identity(signedClaims claims: JSON, now: WallTime) throws(SaslError) -> SaslIdentity {
         let skewMs = Int64(clockSkewSeconds) * 1_000
         guard let expiryMs = try milliseconds(claims["exp"]) else { throw SaslError("the token has no expiry") }
-        guard nowMs < expiryMs + skewMs else { throw SaslError("the token has expired") }
+        guard now.timestamp < expiryMs + skewMs else { throw SaslError("the token has expired") }
         for name in ["nbf", "iat"] {
-            if let start = try milliseconds(claims[name]), start - skewMs > nowMs {
+            if let start = try milliseconds(claims[name]), start - skewMs > now.timestamp {
                 throw SaslError("the token is not valid yet")
             }
         }
@@ -59,7 +60,7 @@ public struct BearerRules: Equatable, Sendable {
             claims[name] ?? name.split(separator: ".").reduce(Optional(claims)) { $0?[String($1)] }
         }
         return SaslIdentity(
-            user: user, groups: try strings(groups), expiryMs: nowMs < expiryMs ? expiryMs : expiryMs + skewMs)
+            user: user, groups: try strings(groups), expiryMs: now.timestamp < expiryMs ? expiryMs : expiryMs + skewMs)
     }
 
     private func check(_ claims: JSON, withAudiences named: [String], belongTo login: OpenIDLogin) throws(SaslError) {

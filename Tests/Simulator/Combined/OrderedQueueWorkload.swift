@@ -167,7 +167,7 @@ private final class MailProducer {
         var headers: [RecordHeader] = []
         if generator.chance(key == nil ? 0.8 : 0.2) {
             // Round times, so that many jobs have the same.
-            let time = (links.loop.wallClockMs + .random(in: 0...10_000, using: &generator)) / 2_000 * 2_000
+            let time = (links.loop.wallTime.timestamp + .random(in: 0...10_000, using: &generator)) / 2_000 * 2_000
             headers.append(RecordHeader(key: DeliverAtHeader.name, value: DeliverAtHeader.value(for: time)))
         }
         history.change { $0.unconfirmedCount += 1 }
@@ -204,7 +204,7 @@ private final class MailWorker: ShareConsumerDelegate {
         let name = "\(receipt.partition)@\(receipt.offset)"
         held[name] = receipt
         let header = record.headers.first { $0.key.elementsEqual(DeliverAtHeader.name.utf8) }
-        let remainingMs = (header?.value.flatMap(DeliverAtHeader.time) ?? 0) - links.loop.wallClockMs
+        let remainingMs = (header?.value.flatMap(DeliverAtHeader.time) ?? 0) - links.loop.wallTime.timestamp
         history.change { [now = links.loop.now] history in
             if remainingMs > 0 { history.failure = ModelFailure("ordered queue: \(name) is \(remainingMs) ms early") }
             var job = history.jobs[name] ?? OrderedQueueHistory.Job(firstReceived: now, lastFetched: receipt.fetchedAt)

@@ -298,7 +298,7 @@ private final class RedriveOperator {
 
     /// Begins at the next full second, so that the operators often meet.
     func run() {
-        _ = links.loop.schedule(after: .milliseconds(1_000 - links.loop.wallClockMs % 1_000)) { [self] in
+        _ = links.loop.schedule(after: .milliseconds(1_000 - links.loop.wallTime.timestamp % 1_000)) { [self] in
             guard !isPaused else { return run() }
             let order = RedriveOrder(
                 filter: generator.chance(0.8) ? filters.randomElement(using: &generator) ?? .all : .all,

@@ -95,7 +95,9 @@ final class Site {
         if let restoredMetadata {
             try member.disk.createDirectory(ClusterMember.directory)
             try member.disk.syncDirectory("/")
-            try EmbeddedLog.write(restoredMetadata, to: "\(ClusterMember.directory)/metadata", on: member.disk, now: 0)
+            try EmbeddedLog.write(
+                restoredMetadata, to: "\(ClusterMember.directory)/metadata", on: member.disk,
+                now: WallTime(timestamp: 0))
         }
         try member.start()
     }

@@ -33,8 +33,8 @@ package struct DeferralModelRun: ModelRun {
     private var stored = (value: SharePartitionValue(), progress: Progress())
     /// The scans that have been read, and have not reached `records` yet.
     private var scans: [LogScan.Purpose: LogScan] = [:]
-    private var now: Int64 = 0
-    private var wall: Int64 = 1_000_000
+    private var now = MonotonicTime.zero
+    private var wall = WallTime(timestamp: 1_000_000)
 
     package init(seed: UInt64) {
         generator = SeededGenerator(seed: seed)
@@ -67,7 +67,7 @@ package struct DeferralModelRun: ModelRun {
         case 72..<77: writeDeadLetters()
         case 77..<79: try resolveBlockingRecords()
         case 79..<89: pass(.random(in: 0...400, using: &generator))
-        case 89..<90: wall += .random(in: -5_000...5_000, using: &generator)
+        case 89..<90: wall.timestamp += .random(in: -5_000...5_000, using: &generator)
         case 90..<95: store()
         case 95..<96: try crash()
         case 96..<97: if changesSettings { chooseSettings() }
@@ -87,10 +87,10 @@ package struct DeferralModelRun: ModelRun {
         for _ in 0..<Int.random(in: 1...8, using: &generator) {
             let key = generator.chance(0.5) ? nil : UInt8.random(in: 0..<keyCount, using: &generator)
             // Round times, so that many jobs have the same.
-            let time = (wall + .random(in: -1_000...9_000, using: &generator)) / 1_000 * 1_000
+            let time = (wall.timestamp + .random(in: -1_000...9_000, using: &generator)) / 1_000 * 1_000
             let header: JobLog.Job.Header =
                 generator.chance(0.02) ? .garbage : any([.absent, .time(time), .time(time)])
-            let timestamp = wall + .random(in: -300...300, using: &generator)
+            let timestamp = wall.timestamp + .random(in: -300...300, using: &generator)
             batch.append(JobLog.Job(key: key, timestamp: timestamp, header: header, under: rules.deferral))
         }
         log.append(batch, compression: generator.chance(0.1) ? .lz4 : .none)
@@ -106,8 +106,8 @@ package struct DeferralModelRun: ModelRun {
     }
 
     private mutating func pass(_ milliseconds: Int64) {
-        now += milliseconds
-        wall += milliseconds
+        now = now + .milliseconds(milliseconds)
+        wall.timestamp += milliseconds
         records.expireLocks(now: now, rules: rules)
     }
 
@@ -212,8 +212,8 @@ package struct DeferralModelRun: ModelRun {
         guard isRefused ? job.mayBeRefused : !job.mustBeRefused else {
             throw ModelFailure("deferral: \(offset) with the header \(job.header) is refused: \(isRefused)")
         }
-        guard job.dueTimes.lowerBound <= wall else {
-            throw ModelFailure("deferral: \(offset) is \(job.dueTimes.lowerBound - wall) ms early")
+        guard job.dueTimes.lowerBound <= wall.timestamp else {
+            throw ModelFailure("deferral: \(offset) is \(job.dueTimes.lowerBound - wall.timestamp) ms early")
         }
         if job.isAlwaysOrdered, let earlier = unfinishedJobs(before: offset).first(where: { log[$0].isAlwaysOrdered }) {
             throw ModelFailure("deferral: \(offset) overtakes \(earlier) of its key")
@@ -239,7 +239,7 @@ package struct DeferralModelRun: ModelRun {
             guard !progress.finished.contains(offset), !progress.admitted.contains(offset) else { continue }
             let job = log[offset]
             let waitsForKey = job.isEverOrdered && !unfinishedJobs(before: offset).isEmpty
-            guard waitsForKey || job.dueTimes.upperBound > wall else {
+            guard waitsForKey || job.dueTimes.upperBound > wall.timestamp else {
                 throw ModelFailure("deferral: \(offset) is due, and is held up")
             }
         }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletEtcdStore
 import MartletMetadata
 
@@ -189,13 +190,13 @@ private final class RecoveringBroker {
     func propose(_ records: [MetadataRecord], stored: @escaping (MetadataPosition) -> Void = { _ in }) {
         guard mayPropose else { return }
         mayPropose = false
-        log.propose(records, behind: follower.newestEntry, now: 0) { [self] outcome in
+        log.propose(records, behind: follower.newestEntry, now: WallTime(timestamp: 0)) { [self] outcome in
             mayPropose = true
             if case .stored(let position) = outcome { stored(position) }
         }
     }
 
-    func writeSnapshot() { log.writeSnapshot(of: image, now: 0) { _ in } }
+    func writeSnapshot() { log.writeSnapshot(of: image, now: WallTime(timestamp: 0)) { _ in } }
 
     func recover(completion: @escaping (RecoveryProblem?) -> Void) {
         log.recover(from: image, clusterID: "model", isTrial: false, completion: completion)

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletConfiguration
 import MartletController
 import MartletEtcdStore
@@ -189,7 +190,7 @@ private final class DecidingBroker {
     func decide(_ decision: @escaping (Controller) -> [MetadataRecord]) {
         isBusy = true
         let records = decision(Controller(configuration: configuration, image: follower.image))
-        log.propose(records, behind: follower.newestEntry, now: etcd.clock.now) { [self] outcome in
+        log.propose(records, behind: follower.newestEntry, now: WallTime(timestamp: etcd.clock.now)) { [self] outcome in
             switch outcome {
             case .overtaken: decide(decision)
             case .stored: finish(problem: nil)
@@ -200,7 +201,9 @@ private final class DecidingBroker {
 
     func writeSnapshot() {
         isBusy = true
-        log.writeSnapshot(of: follower.image, now: etcd.clock.now) { [self] in finish(problem: $0) }
+        log.writeSnapshot(of: follower.image, now: WallTime(timestamp: etcd.clock.now)) { [self] in
+            finish(problem: $0)
+        }
     }
 
     private func finish(problem: String?) {

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletEtcdStore
 import MartletMetadata
 
@@ -40,7 +41,8 @@ final class ModelBroker {
         guard isCaughtUp, !isProposing else { return }
         isProposing = true
         let value = ProposedChange.value(of: change.records)
-        log.propose(change.records, behind: follower.newestEntry, now: cluster.clock.now) { [self] outcome in
+        log.propose(change.records, behind: follower.newestEntry, now: WallTime(timestamp: cluster.clock.now)) {
+            [self] outcome in
             isProposing = false
             if case .stored = outcome {
                 stored += 1
@@ -54,7 +56,7 @@ final class ModelBroker {
 
     func writeSnapshot() {
         guard follower.newestEntry != .none else { return }
-        log.writeSnapshot(of: follower.image, now: cluster.clock.now) { [self] problem in
+        log.writeSnapshot(of: follower.image, now: WallTime(timestamp: cluster.clock.now)) { [self] problem in
             notes.add("\(cluster.clock.now): \(name) wrote a snapshot: \(problem ?? "done")")
         }
     }
@@ -62,7 +64,8 @@ final class ModelBroker {
     func eraseHistory() {
         guard follower.newestEntry != .none else { return }
         let end = follower.image.position.offset + 1
-        log.eraseHistory(before: end, keeping: follower.image, now: cluster.clock.now) { [self] problem in
+        log.eraseHistory(before: end, keeping: follower.image, now: WallTime(timestamp: cluster.clock.now)) {
+            [self] problem in
             notes.add("\(cluster.clock.now): \(name) erased all before \(end): \(problem ?? "done")")
             guard problem == nil else { return }
             let prefix = EtcdModelCluster.logSettings.prefix + "log/"

@@ -14,7 +14,7 @@ package protocol ScriptedBroker: AnyObject {
 /// An event loop without threads, sockets or clock: things happen in order, and time passes when nothing else is left to do.
 package final class ScriptedLoop: ClientLoop {
     package private(set) var now = MonotonicTime(nanoseconds: 1_000_000_000)
-    package var wallClockMs: Int64 { 1_700_000_000_000 + now.nanoseconds / 1_000_000 }
+    package var wallTime: WallTime { WallTime(timestamp: 1_700_000_000_000 + now.nanoseconds / 1_000_000) }
 
     /// The brokers that listen; a connection to any other address is refused.
     package var brokers: [BrokerAddress: any ScriptedBroker] = [:]

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCoordination
 import MartletKafkaProtocol
 
@@ -8,12 +9,12 @@ import MartletKafkaProtocol
 /// from deadline to deadline.
 struct TranscriptPlayer<Adapter: TranscriptAdapter> {
     /// What the clock on the wall shows at the beginning, in milliseconds since 1970.
-    private static var firstMoment: Int64 { 1_000_000 }
+    private static var firstMoment: WallTime { WallTime(timestamp: 1_000_000) }
 
     private var adapter: Adapter
     private var coordinator: Coordinator<Adapter.Machine>
     private let ids = TranscriptIDs()
-    private var clock: Int64 = 0
+    private var clock = MonotonicTime.zero
     private var log: [DecidedBatch] = []
     private var isHolding = false
     private var held: [DecidedBatch] = []
@@ -26,10 +27,12 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
         self.adapter = adapter
         let ids = ids
         coordinator = Coordinator(adapter.makeMachine()) { ids.next() }
-        coordinator.finishLoading(at: CoordinatorTime(clock: 0, wall: Self.firstMoment))
+        coordinator.finishLoading(at: CoordinatorTime(clock: .zero, wall: Self.firstMoment))
     }
 
-    private var now: CoordinatorTime { CoordinatorTime(clock: clock, wall: Self.firstMoment + clock) }
+    private var now: CoordinatorTime {
+        CoordinatorTime(clock: clock, wall: Self.firstMoment + (clock - MonotonicTime.zero))
+    }
 
     /// What comes of an input, a line each.
     mutating func play(_ input: String) throws -> [TranscriptOutput] {
@@ -86,11 +89,11 @@ struct TranscriptPlayer<Adapter: TranscriptAdapter> {
         guard parts.count == 2, let count = Int64(parts[0]), let unit = units[parts[1]] else {
             throw TranscriptError("+\(text) is no time")
         }
-        let (begin, end) = (clock, clock + count * unit)
+        let (begin, end) = (clock, clock + .milliseconds(count * unit))
         while let next = coordinator.nextDeadline, next <= end {
             clock = max(clock, next)
             coordinator.wake(at: now)
-            outputs.begin(after: clock - begin)
+            outputs.begin(after: (clock - begin).milliseconds)
             try settle()
         }
         clock = end

@@ -168,7 +168,7 @@ extension GroupConsumerConfiguration {
             else {
                 throw ToolError("auto.offset.reset must be earliest, latest, none or by_duration:PnDTnHnMn.nS")
             }
-            return .timestamp(max(0, wallClockMs() - duration))
+            return .timestamp(max(0, WallTime.current().timestamp - duration))
         }
     }
 

@@ -81,7 +81,7 @@ struct GroupOffsetReset {
         let offsets: OffsetTarget
         switch target {
         case .fixed(let fixed): offsets = fixed
-        case .ago(let milliseconds): offsets = .time(max(0, session.eventLoop.wallClockMs - milliseconds))
+        case .ago(let milliseconds): offsets = .time(max(0, session.eventLoop.wallTime.timestamp - milliseconds))
         case .file(let text):
             do { offsets = .listed(try OffsetFile.offsets(text, of: name, needsGroups: linesNameGroups)) } catch {
                 return session.refuse("--from-file, \(error)", nil)

@@ -1,4 +1,5 @@
 import MartletArgumentParsing
+import MartletClocks
 import MartletKafkaClientCore
 
 /// A time, or a duration for that long ago.
@@ -15,11 +16,11 @@ package struct PastTimeArgument: ExpressibleByArgument {
         }
     }
 
-    package func position(nowMs: Int64) -> StartPosition { time.position(nowMs: nowMs) }
+    package func position(now: WallTime) -> StartPosition { time.position(now: now) }
 
     /// The time in milliseconds since 1970.
-    package func milliseconds(nowMs: Int64) -> Int64 {
-        guard case .timestamp(let time) = position(nowMs: nowMs) else { preconditionFailure("only a time is accepted") }
+    package func milliseconds(now: WallTime) -> Int64 {
+        guard case .timestamp(let time) = position(now: now) else { preconditionFailure("only a time is accepted") }
         return time
     }
 }

@@ -37,7 +37,7 @@ package struct ReadingBounds {
                 session.noteHeldRecords(at: ends) { completion(bounds) }
             }
         }
-        offsets(at: start.position(nowMs: session.eventLoop.wallClockMs)) { starts in
+        offsets(at: start.position(now: session.eventLoop.wallTime)) { starts in
             guard case .last(let count) = start else { return addEnds(to: starts) }
             offsets(at: .earliest) { addEnds(to: starts.merging($0) { end, earliest in max(earliest, end - count) }) }
         }

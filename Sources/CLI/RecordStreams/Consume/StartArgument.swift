@@ -1,4 +1,5 @@
 import MartletArgumentParsing
+import MartletClocks
 import MartletKafkaClientCore
 import MartletPlainText
 
@@ -45,13 +46,13 @@ package enum StartArgument: ExpressibleByArgument, Equatable {
     }
 
     /// The position to look up at the brokers. For `last` it is the end of the partition.
-    package func position(nowMs: Int64) -> StartPosition {
+    package func position(now: WallTime) -> StartPosition {
         switch self {
         case .beginning: .earliest
         case .end, .last: .latest
         case .offset(let offset): .offset(offset)
         case .time(let milliseconds): .timestamp(milliseconds)
-        case .ago(let milliseconds): .timestamp(max(0, nowMs - milliseconds))
+        case .ago(let milliseconds): .timestamp(max(0, now.timestamp - milliseconds))
         }
     }
 }

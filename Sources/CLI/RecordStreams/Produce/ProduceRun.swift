@@ -149,7 +149,7 @@ package final class ProduceRun {
 
     private func send(_ line: [UInt8]) {
         do throws(LineError) {
-            parser.nowMs = session.eventLoop.wallClockMs
+            parser.now = session.eventLoop.wallTime
             let record = try parser.record(line)
             lineNumber += 1
             producer.send(record) { [unowned self, lineNumber] in delivered(lineNumber, $0) }

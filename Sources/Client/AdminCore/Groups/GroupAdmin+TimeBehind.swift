@@ -35,7 +35,7 @@ extension GroupAdmin {
         let share = Self.maximumLookups / max(laggingCount, 1)
         let records = Set(summaries.flatMap { $0.details.unread.prefix(share) })
         findTimestamps(of: records) { timestamps in
-            let now = client.loop.wallClockMs
+            let now = client.loop.wallTime
             completion(summaries.map { $0.timeBehind(lookups: share, timestamps: timestamps, now: now) })
         }
     }
@@ -71,12 +71,12 @@ extension GroupAdmin {
 
 extension GroupSummary {
     /// - Parameter lookups: for how many of its unread records a timestamp was requested.
-    fileprivate func timeBehind(lookups: Int, timestamps: [UnreadRecord: Int64], now: Int64) -> TimeBehind {
+    fileprivate func timeBehind(lookups: Int, timestamps: [UnreadRecord: Int64], now: WallTime) -> TimeBehind {
         if lag == 0 { return TimeBehind(milliseconds: 0, isComplete: true, hasFailedLookup: false) }
         let found = details.unread.compactMap { timestamps[$0] }.filter { $0 >= 0 }
         let isUnanswered = details.unread.prefix(lookups).contains { timestamps[$0] == nil }
         return TimeBehind(
-            milliseconds: found.min().map { max(now - $0, 0) },
+            milliseconds: found.min().map { now.ageMs(of: $0) },
             isComplete: lag != nil && found.count == details.unread.count,
             hasFailedLookup: isUnanswered || details.hasUnknownLag)
     }

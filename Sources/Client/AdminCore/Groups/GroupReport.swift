@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletPlainText
@@ -41,10 +42,10 @@ package struct GroupReport: Equatable {
         }
 
         /// The age of the oldest unread record in milliseconds; 0 if there is none, nil if unknown.
-        package func lagMilliseconds(now: Int64) -> Int64? {
+        package func lagMilliseconds(now: WallTime) -> Int64? {
             guard let lag else { return nil }
             guard lag > 0 else { return 0 }
-            return oldestUnread.map { max(0, now - $0) }
+            return oldestUnread.map { now.ageMs(of: $0) }
         }
     }
 
@@ -55,14 +56,14 @@ package struct GroupReport: Equatable {
     package let unassigned: [Row]
     /// The errors for partitions whose end is unknown.
     package let unknownEnds: [TopicPartition: ClientError]
-    /// The time of the report, in milliseconds since 1970.
-    package let now: Int64
+    /// The time of the report.
+    package let now: WallTime
 
     init(
         _ description: GroupDescription, committed: [TopicPartition: GroupOffset],
         starts: [TopicPartition: Int64], ends: [TopicPartition: Result<Int64, ClientError>],
         oldestUnread: [TopicPartition: Int64], withoutRecords: Set<TopicPartition> = [],
-        shares: [TopicPartition: ShareProgress] = [:], now: Int64
+        shares: [TopicPartition: ShareProgress] = [:], now: WallTime
     ) {
         self.description = description
         unknownEnds = ends.compactMapValues { if case .failure(let error) = $0 { error } else { nil } }
@@ -179,7 +180,7 @@ extension GroupAdmin {
                         GroupReport(
                             description, committed: committed, starts: starts.compactMapValues { try? $0.get() },
                             ends: ends, oldestUnread: times.timestamps, withoutRecords: times.withoutRecords,
-                            shares: shares, now: client.loop.wallClockMs))
+                            shares: shares, now: client.loop.wallTime))
                 }
             }
         }

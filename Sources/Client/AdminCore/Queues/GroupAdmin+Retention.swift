@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletPlainText
@@ -51,12 +52,12 @@ extension GroupAdmin {
             let starts = unfinished.filter { limits[$0.key.topic]?.milliseconds != nil }.mapValues(\.start)
             recordTimes(at: starts) { times in
                 readSizes(of: limits.filter { $0.value.bytes != nil }.keys.sorted()) { topics in
-                    let now = client.loop.wallClockMs
+                    let now = client.loop.wallTime
                     var shares = shares
                     for (partition, progress) in unfinished {
                         let extent = topics.first { $0.name == partition.topic }?.partitions[partition.partition]
                         shares[partition]?.retentionWarning = limits[partition.topic]?.warning(
-                            ageMs: times.timestamps[partition].map { max(now - $0, 0) },
+                            ageMs: times.timestamps[partition].map { now.ageMs(of: $0) },
                             unfinishedBytes: extent?.estimateBytes(from: progress.start))
                     }
                     completion(shares)

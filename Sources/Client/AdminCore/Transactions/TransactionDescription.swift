@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletKafkaMessages
 import MartletTextFormats
 
@@ -43,10 +44,10 @@ extension TransactionDescription {
 
 extension TransactionDescription {
     /// For how many milliseconds the transaction has been open.
-    package func age(now: Int64) -> Int64? { startTimeMs.map { max(0, now - $0) } }
+    package func age(now: WallTime) -> Int64? { startTimeMs.map { now.ageMs(of: $0) } }
 
     /// - Parameter open: what is open in its partitions, of any producer, ordered by offset; nil leaves the offsets out.
-    package func json(_ open: [TopicPartition: [OpenTransaction]]? = nil, now: Int64) -> JSON {
+    package func json(_ open: [TopicPartition: [OpenTransaction]]? = nil, now: WallTime) -> JSON {
         let rows = partitions.sorted().map { partition in
             let place = open.map { self.place(among: $0[partition] ?? []) }
             return JSON(members: [

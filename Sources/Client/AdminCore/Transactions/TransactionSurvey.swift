@@ -45,7 +45,7 @@ package struct TransactionSurvey {
 }
 
 extension TransactionSurvey.Row {
-    package func json(now: Int64) -> JSON {
+    package func json(now: WallTime) -> JSON {
         JSON(members: [
             "topic": .string(open.partition.topic), "partition": .integer(open.partition.partition),
             "startOffset": .integer(open.startOffset), "transactionalId": .nullable(owner?.id),

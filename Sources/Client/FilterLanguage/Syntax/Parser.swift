@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// Makes the syntax tree of an expression by recursive descent.
 ///
 ///     disjunction = conjunction { ("||" | "or") conjunction }
@@ -54,14 +56,14 @@ struct Parser {
     var elementVariables: [ElementVariable] = []
     var regularExpressionCount = 0
     private let tokens: [Token]
-    private let nowMs: Int64
+    private let now: WallTime
     private var index = 0
     private var nesting = 0
 
     /// - Parameter tokens: end with `end`.
-    init(tokens: [Token], nowMs: Int64) {
+    init(tokens: [Token], now: WallTime) {
         self.tokens = tokens
-        self.nowMs = nowMs
+        self.now = now
     }
 
     mutating func parseWhole() throws(FilterError) -> Expression {
@@ -268,7 +270,8 @@ struct Parser {
         case "null": return Operand(expression: .literal(.null), kind: .dynamic, position: name.position)
         case "now":
             return Operand(
-                expression: .literal(.integer(Int128(nowMs))), kind: .number, position: name.position, isTime: true)
+                expression: .literal(.integer(Int128(now.timestamp))), kind: .number, position: name.position,
+                isTime: true)
         case "record":
             try expect(symbol: ".")
             let part = try parseName(expected: "a part of the record, such as value")

@@ -88,7 +88,7 @@ extension Producer {
             return refusal(ClientError(error, "it has \(count)", doing: "topic \(name) has no partition \(index)"))
         }
         let entry = BatchedRecord(
-            ordinal: ordinal, timestamp: record.timestamp ?? client.loop.wallClockMs, delivery: delivery)
+            ordinal: ordinal, timestamp: record.timestamp ?? client.loop.wallTime.timestamp, delivery: delivery)
         let state = topic.partitions[Int(index)] ?? partition(index, of: topic)
         let isAppended = state.append(record, entry)
         if !isAppended { state.beginBatch(with: record, entry, at: client.loop.now) }

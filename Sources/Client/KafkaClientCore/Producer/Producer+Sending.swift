@@ -62,7 +62,7 @@ extension Producer {
     }
 
     private func expireBatches(now: MonotonicTime) {
-        let oldest = MonotonicTime(nanoseconds: now.nanoseconds - configuration.deliveryTimeout.nanoseconds)
+        let oldest = now - configuration.deliveryTimeout
         var expired: [(TopicPartition, ProducerBatch)] = []
         for (partition, state) in partitions where state.hasUnsent {
             if let open = state.open, open.openedAt <= oldest { state.seal() }

@@ -52,10 +52,10 @@ final class ProducerDriver: Driver {
     }
 
     private func send(_ records: StagedRecords) {
-        let now = client.loop.wallClockMs
+        let now = client.loop.wallTime
         records.forEach { envelope, timestamp, key, value in
             let record = BorrowedRecord(
-                partition: envelope.partition, timestamp: timestamp ?? now, key: key, value: value,
+                partition: envelope.partition, timestamp: timestamp ?? now.timestamp, key: key, value: value,
                 headers: envelope.headers)
             producer.sendAdmitted(record, to: envelope.topic, delivery: envelope.delivery.map(makeHandler))
         }

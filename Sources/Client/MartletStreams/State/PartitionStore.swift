@@ -1,4 +1,5 @@
 import MartletClient
+import MartletClocks
 
 /// One partition of a store: a cache in memory over the worker's database.
 ///
@@ -176,12 +177,12 @@ final class PartitionStore {
     /// - Parameters:
     ///   - lastRecord: the last of `changelogRecords`; nil if there were none.
     ///   - time: when the commit began. Its success proves that nobody else had written to the changelog by then.
-    func didCommit(lastRecord: ChangelogPosition?, startedAt time: Int64) {
+    func didCommit(lastRecord: ChangelogPosition?, startedAt time: WallTime) {
         for slot in uncommitted { commit(slot) }
         clearUncommitted()
         committedStreamTime = streamTime
         checkpoint.lastRecord = lastRecord ?? checkpoint.lastRecord
-        checkpoint.currentAt = time
+        checkpoint.currentAt = time.timestamp
         checkpoint.validityMs = changelog.validityMs
     }
 
@@ -244,20 +245,20 @@ final class PartitionStore {
     // MARK: Restoring
 
     /// Why the rest of the changelog cannot bring this copy up to date; nil if the checkpoint shows no such reason.
-    func reasonToReset(now: Int64) -> String? {
+    func reasonToReset(now: WallTime) -> String? {
         if checkpoint.topicID != changelog.topicID { return "the changelog was deleted and created again" }
         return mayMissTombstones(now: now) ? "it may have missed deletions" : nil
     }
 
-    private func mayMissTombstones(now: Int64) -> Bool {
+    private func mayMissTombstones(now: WallTime) -> Bool {
         // The setting may have changed at any time since the checkpoint.
-        checkpoint.currentAt < now - min(checkpoint.validityMs, changelog.validityMs)
+        checkpoint.currentAt < now.timestamp - min(checkpoint.validityMs, changelog.validityMs)
     }
 
     /// Forgets everything, so that the whole changelog is read.
-    func reset(now: Int64) throws {
+    func reset(now: WallTime) throws {
         checkpoint = Checkpoint(
-            topicID: changelog.topicID, lastRecord: nil, currentAt: now, validityMs: changelog.validityMs)
+            topicID: changelog.topicID, lastRecord: nil, currentAt: now.timestamp, validityMs: changelog.validityMs)
         emptyCache()
         try database.reset(id, to: checkpoint)
     }
@@ -275,7 +276,7 @@ final class PartitionStore {
 
     /// - Parameter time: when the changelog had the end that was reached.
     /// - Throws: if the reading has taken so long that compaction may have removed a tombstone after its key was read.
-    func finishRestoring(startedAt time: Int64, now: Int64) throws {
+    func finishRestoring(startedAt time: WallTime, now: WallTime) throws {
         if checkpoint.lastRecord != nil, mayMissTombstones(now: now) {
             throw KafkaError(
                 .unavailable,

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import MartletClient
+import MartletClocks
 
 /// What a store has under a key.
 struct Entry {
@@ -150,9 +151,9 @@ final class StateDatabase {
     }
 
     /// Frees the space of partitions that other workers have had for so long that their rows are useless.
-    func removeStores(expiredAt now: Int64, except open: Set<Int64>) throws {
+    func removeStores(expiredAt now: WallTime, except open: Set<Int64>) throws {
         var expired: [Int64] = []
-        try connection.run("SELECT id FROM stores WHERE current_at + validity < ?", .integer(now)) {
+        try connection.run("SELECT id FROM stores WHERE current_at + validity < ?", .integer(now.timestamp)) {
             expired.append($0.integer(0) ?? 0)
         }
         for store in expired where !open.contains(store) {

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import MartletClient
+import MartletClocks
 import MartletCollections
 
 /// One partition of a subtopology: its inputs, its stores, and what it has computed since the last commit.
@@ -59,7 +60,7 @@ final class StreamTask {
     /// By their index in the plan. It is nil for those of other subtopologies.
     private var storesByIndex: [PartitionStore?]
     private let storesWithDueEntries: [Int]
-    private var wallClockMs: Int64 = 0
+    private var wallTime = WallTime(timestamp: 0)
     private var outputCountAtSavepoint = 0
 
     /// - Parameter stores: in the order of the subtopology's.
@@ -95,13 +96,13 @@ final class StreamTask {
     }
 
     func time(by clock: TimerClock, of store: PartitionStore) -> Int64 {
-        clock == .wallClock ? wallClockMs : store.streamTime
+        clock == .wallClock ? wallTime.timestamp : store.streamTime
     }
 
     /// A record that a broker would refuse fails here, where the error policy applies. In the transaction it would stop everything.
     func send(_ record: ProducerRecord) throws(KafkaError) {
-        if let limit = settings.maximumTimeAhead, let time = record.timestampMs, time > wallClockMs,
-            .milliseconds(time - wallClockMs) > limit
+        if let limit = settings.maximumTimeAhead, let time = record.timestampMs, time > wallTime.timestamp,
+            .milliseconds(time - wallTime.timestamp) > limit
         {
             throw KafkaError(.invalidArgument, "the time of a record for \(record.topic) is too far in the future")
         }
@@ -124,8 +125,8 @@ final class StreamTask {
     ///
     /// - Returns: false if it has stopped for a commit, because `uncommittedBytes` has reached `limit` or `isTimeOver`. It
     ///   makes at least one step before that.
-    func process(wallClockMs: Int64, limit: Int, isTimeOver: () -> Bool) async throws -> Bool {
-        self.wallClockMs = wallClockMs
+    func process(wallTime: WallTime, limit: Int, isTimeOver: () -> Bool) async throws -> Bool {
+        self.wallTime = wallTime
         repeat {
             if let (slot, index) = try takeDueSlot() {
                 try await processDue(slot, inStore: index)

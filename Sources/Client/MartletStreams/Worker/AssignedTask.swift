@@ -1,5 +1,6 @@
 import FoundationEssentials
 import MartletClient
+import MartletClocks
 
 /// A task whose input partitions all belong to this worker.
 final class AssignedTask {
@@ -71,7 +72,7 @@ final class AssignedTask {
     /// the group has waited for the outcome of those before it assigned the inputs. A transaction that is still open
     /// cannot commit any more, and the reading waits for its abort.
     private func restore(_ store: PartitionStore, client: KafkaClient, cacheBytes: Int) async throws {
-        let start = currentTimeMs()
+        let start = currentTime()
         func reset(because reason: String) throws {
             if store.checkpoint.lastRecord != nil {
                 let metadata = ["changelog": "\(store.partition)", "reason": reason]
@@ -88,7 +89,7 @@ final class AssignedTask {
         guard let count else {
             throw StreamsError(.changelogTruncated, "\(store.partition) has lost records while it was read")
         }
-        try store.finishRestoring(startedAt: start, now: currentTimeMs())
+        try store.finishRestoring(startedAt: start, now: currentTime())
         client.reporter.log(
             .info, "a store is restored", ["changelog": "\(store.partition)", "records": "\(count)"])
     }
@@ -128,4 +129,4 @@ final class AssignedTask {
 }
 
 /// Milliseconds since 1970.
-func currentTimeMs() -> Int64 { Date().milliseconds ?? 0 }
+func currentTime() -> WallTime { WallTime(timestamp: Date().milliseconds ?? 0) }

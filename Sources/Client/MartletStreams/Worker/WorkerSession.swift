@@ -247,7 +247,7 @@ final class WorkerSession {
         for index in task.inputs.indices {
             task.inputs[index].isCaughtUp = consumer.lag(of: task.inputs[index].partition) == 0
         }
-        return try await task.process(wallClockMs: currentTimeMs(), limit: limit) { [nextCommit] in .now >= nextCommit }
+        return try await task.process(wallTime: currentTime(), limit: limit) { [nextCommit] in .now >= nextCommit }
     }
 
     // MARK: Committing
@@ -269,7 +269,7 @@ final class WorkerSession {
 
     /// If the transaction is aborted, the tasks go on from their last commit.
     private func commit(_ changes: [Change]) async throws {
-        let start = currentTimeMs()
+        let start = currentTime()
         let offsets = Dictionary(uniqueKeysWithValues: changes.flatMap(\.offsets))
         let lastRecords: [TopicPartition: ChangelogPosition]
         do {
@@ -334,7 +334,7 @@ final class WorkerSession {
         guard isTimeToSave else { return }
         nextSave = .now + Self.saveInterval
         try database.removeStores(
-            expiredAt: currentTimeMs(), except: Set(tasks.values.flatMap(\.task.stores).map(\.id)))
+            expiredAt: currentTime(), except: Set(tasks.values.flatMap(\.task.stores).map(\.id)))
         await deleteRepartitionedRecords()
     }
 

@@ -57,7 +57,7 @@ extension ExportRound {
             next(.success(()))
         }
         export.target.committedOffsets(of: group) { [self] result in
-            let (ledger, now) = (export.ledgers[group] ?? OffsetLedger(), export.eventLoop.now.nanoseconds / 1_000_000)
+            let (ledger, now) = (export.ledgers[group] ?? OffsetLedger(), export.eventLoop.now)
             let due = result.map { present in
                 offsets.filter {
                     ledger.isDue(

@@ -132,7 +132,7 @@ package final class ClusterExamination {
     }
 
     private func queryTime() {
-        let (sentAt, sentTime) = (MonotonicTime.current(), loop.wallClockMs)
+        let (sentAt, sentTime) = (MonotonicTime.current(), loop.wallTime.timestamp)
         client.admin.cluster.controllerTime { result in
             if case .success(let response?) = result {
                 let half = (MonotonicTime.current() - sentAt).milliseconds / 2

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletRecords
@@ -35,10 +36,10 @@ package struct RecordParser {
     var headers: [RecordHeader] = []
     /// A value that is this text is a tombstone.
     var nullText: [UInt8]?
-    /// The delay of every record, in milliseconds from `nowMs`. It takes precedence over a record's own time.
+    /// The delay of every record, in milliseconds from `now`. It takes precedence over a record's own time.
     package var delayMs: Int64?
-    /// The time from which delays count, in milliseconds since 1970.
-    package var nowMs: Int64 = 0
+    /// The time from which delays count.
+    package var now = WallTime(timestamp: 0)
     package var adviceOnUnknownMember = " (without --json the whole line is the value)"
     /// For the parts of records that are written with a schema.
     package var encoders: [RecordPart: SchemaEncoder] = [:]
@@ -116,7 +117,7 @@ package struct RecordParser {
 
     /// Adds the header for the parser's delay, or else for the record's own time, if there is either.
     private func addDeliveryTime(_ ownTime: Int64?, to record: inout ProducerRecord) {
-        guard let time = delayMs.map({ nowMs + $0 }) ?? ownTime else { return }
+        guard let time = delayMs.map({ now.timestamp + $0 }) ?? ownTime else { return }
         record.headers.removeAll { DeliverAtHeader.name.utf8.elementsEqual($0.key) }
         record.headers.append(RecordHeader(key: DeliverAtHeader.name, value: DeliverAtHeader.value(for: time)))
     }
@@ -133,7 +134,7 @@ package struct RecordParser {
         let time = try number("deliverAt")
         guard let delay = try number("delayMs") else { return time }
         guard time == nil else { throw LineError(description: "it has both \"deliverAt\" and \"delayMs\"") }
-        return nowMs + delay
+        return now.timestamp + delay
     }
 
     /// Turns the text of a key or a value into the binary format that `keyFormat` or `valueFormat` names, if any.

@@ -193,11 +193,12 @@ final class RedriveStep {
 
     /// A leader refuses a record that is not due. It goes by its own clock, so the forecast may be a little off.
     private func forecastInPlace(_ letter: DeadLetter) -> DeadLetter.State {
-        let now = client.loop.wallClockMs
+        let now = client.loop.wallTime
         let header = letter.record?.headers.last { $0.key.elementsEqual(DeliverAtHeader.name.utf8) }
         let requestedTime = header?.value.flatMap(DeliverAtHeader.time) ?? 0
-        let waitsForHeader = group.allowsDelayHeaders && requestedTime > now
-        let waitsForFixedDelay = group.fixedDelayMs > 0 && (letter.originalTimestamp ?? 0) > now &- group.fixedDelayMs
+        let waitsForHeader = group.allowsDelayHeaders && requestedTime > now.timestamp
+        let waitsForFixedDelay =
+            group.fixedDelayMs > 0 && (letter.originalTimestamp ?? 0) > now.timestamp &- group.fixedDelayMs
         guard waitsForHeader || waitsForFixedDelay else { return .sent }
         return .failed(ClientError(.broker(.invalidRequest), DeliverAtHeader.notDueMessage))
     }

@@ -35,10 +35,10 @@ enum CreateDelegationTokenHandler {
         }
         // A token logs in as a user, so an owner of another type would become the user of that name.
         guard ([owner] + renewers).allSatisfy({ $0.type == "User" }) else { return refuse(.invalidPrincipalType) }
-        let nowMs = context.shard.loop.wallClockMs
+        let now = context.shard.loop.wallTime
         context.decide { controller, random in
             controller.createDelegationToken(
-                owner: owner, requester: requester, renewers: renewers, lifetimeMs: body.maxLifetimeMs, nowMs: nowMs,
+                owner: owner, requester: requester, renewers: renewers, lifetimeMs: body.maxLifetimeMs, now: now,
                 using: &random)
         } amend: {
             fitToVersion(&$0)

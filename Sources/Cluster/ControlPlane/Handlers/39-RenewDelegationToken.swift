@@ -11,7 +11,7 @@ enum RenewDelegationTokenHandler {
         guard context.session.identity.login.mayManageTokens else {
             return context.respond(RenewDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
         }
-        let (principal, nowMs) = (context.principal, context.shard.loop.wallClockMs)
-        context.decide { controller, _ in controller.renewDelegationToken(body, by: principal, nowMs: nowMs) }
+        let (principal, now) = (context.principal, context.shard.loop.wallTime)
+        context.decide { controller, _ in controller.renewDelegationToken(body, by: principal, now: now) }
     }
 }

@@ -11,7 +11,7 @@ enum ExpireDelegationTokenHandler {
         guard context.session.identity.login.mayManageTokens else {
             return context.respond(ExpireDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
         }
-        let (principal, nowMs) = (context.principal, context.shard.loop.wallClockMs)
-        context.decide { controller, _ in controller.expireDelegationToken(body, by: principal, nowMs: nowMs) }
+        let (principal, now) = (context.principal, context.shard.loop.wallTime)
+        context.decide { controller, _ in controller.expireDelegationToken(body, by: principal, now: now) }
     }
 }

@@ -49,7 +49,7 @@ enum DescribeQuorumHandler {
         row.highWatermark = position.offset + 1
         var voter = replica(controller, version, context)
         voter.logEndOffset = row.highWatermark
-        voter.lastFetchTimestamp = context.shard.loop.wallClockMs
+        voter.lastFetchTimestamp = context.shard.loop.wallTime.timestamp
         voter.lastCaughtUpTimestamp = voter.lastFetchTimestamp
         row.currentVoters = [voter]
         guard context.image.isShared else { return row }

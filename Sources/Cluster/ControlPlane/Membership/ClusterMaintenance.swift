@@ -25,11 +25,11 @@ final class ClusterMaintenance {
     private var dead: [NodeID: BrokerEpoch] = [:]
     /// Brokers whose death has been logged, and that are not fenced yet.
     private var announced: [NodeID: BrokerEpoch] = [:]
-    private var lastBalance: Int64
+    private var lastBalance: MonotonicTime
     /// The last metadata in which there was nothing to do. Looking again would take time for each partition.
     private var settledPosition: MetadataPosition?
     private var isEnded = false
-    private(set) var etcdRespondedAt: Int64?
+    private(set) var etcdRespondedAt: MonotonicTime?
     /// Whether this broker has a connection to every active one.
     var reachesAll: () -> Bool = { true }
 
@@ -45,9 +45,9 @@ final class ClusterMaintenance {
         self.keys = keys
         self.controllerEvents = controllerEvents
         self.image = image
-        judge = LeaseExpiryMonitor(nodeID: context.nodeID, lease: Int64(OwnLease.seconds) * 1_000)
+        judge = LeaseExpiryMonitor(nodeID: context.nodeID, lease: Interval.seconds(Int64(OwnLease.seconds)))
         scheduler = MaintenanceScheduler(nodeID: context.nodeID)
-        lastBalance = loop.nowMs
+        lastBalance = loop.now
     }
 
     func start() {
@@ -67,7 +67,7 @@ final class ClusterMaintenance {
         readAlive { [weak self] alive in
             guard let self, !isEnded else { return }
             if let alive {
-                etcdRespondedAt = loop.nowMs
+                etcdRespondedAt = loop.now
                 expireLeases(alive)
             }
             loop.schedule(after: ClusterMaintenance.lookInterval) { [weak self] in self?.look() }
@@ -87,7 +87,7 @@ final class ClusterMaintenance {
         let unfenced = image().brokers.values.filter { !$0.isFenced }
         let late = judge.update(
             alive: alive, unfenced: Dictionary(uniqueKeysWithValues: unfenced.map { ($0.id, $0.epoch) }),
-            now: loop.nowMs)
+            now: loop.now)
         if !late.isEmpty { confirm(late) }
     }
 
@@ -141,9 +141,9 @@ final class ClusterMaintenance {
     }
 
     private func upkeep() {
-        let (image, now) = (image(), loop.nowMs)
+        let (image, now) = (image(), loop.now)
         // A broker that replicates from others but is unreachable itself must not become a leader.
-        let balances = now - lastBalance >= context.configuration.leaderBalanceInterval && reachesAll()
+        let balances = now - lastBalance >= .milliseconds(context.configuration.leaderBalanceInterval) && reachesAll()
         if balances { lastBalance = now }
         guard balances || image.position != settledPosition else { return }
         controllerEvents.upkeep(of: image, balancesLeaders: balances) { isUndone in

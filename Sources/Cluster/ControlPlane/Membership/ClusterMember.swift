@@ -19,8 +19,8 @@ final class ClusterMember {
     private let membership: Membership
     private let neighbours: FailureDetector
     private let care: ClusterMaintenance
-    /// When etcd last responded, in milliseconds of the monotonic clock; nil before and after the broker's membership.
-    var etcdRespondedAt: Int64? { care.etcdRespondedAt }
+    /// When etcd last responded; nil before and after the broker's membership.
+    var etcdRespondedAt: MonotonicTime? { care.etcdRespondedAt }
     /// Whether the others go on without this broker, by metadata that it has not read.
     var isLeftBehind: Bool { neighbours.haveMovedOn(from: store.follower.image) }
 

@@ -12,12 +12,12 @@ import MartletRuntime
 /// use the others.
 final class IsolationWatch {
     private static let interval = Interval.seconds(1)
-    private static let lease = Int64(OwnLease.seconds) * 1_000
+    private static let lease = Interval.seconds(Int64(OwnLease.seconds))
 
     private let loop: EventLoop
     private let shards: [ShardContacts]
     /// When etcd last responded; nil for a broker that is not a member of a cluster now.
-    private let respondedAt: () -> Int64?
+    private let respondedAt: () -> MonotonicTime?
     /// Whether the others go on without this broker, by metadata that it has not read.
     private let isLeftBehind: () -> Bool
     private let log = Logger(label: "cluster")
@@ -25,7 +25,7 @@ final class IsolationWatch {
     private var isClosed = false
 
     init(
-        _ loop: EventLoop, _ shards: [ShardContacts], respondedAt: @escaping () -> Int64?,
+        _ loop: EventLoop, _ shards: [ShardContacts], respondedAt: @escaping () -> MonotonicTime?,
         isLeftBehind: @escaping () -> Bool
     ) {
         self.loop = loop
@@ -37,7 +37,7 @@ final class IsolationWatch {
 
     private func look() {
         let wasSilent = isSilent
-        isSilent = respondedAt().map { loop.nowMs - $0 >= IsolationWatch.lease } ?? false
+        isSilent = respondedAt().map { loop.now - $0 >= IsolationWatch.lease } ?? false
         if isSilent {
             collectContacts(shards[...], heard: [])
         } else if wasSilent {
@@ -68,7 +68,7 @@ final class IsolationWatch {
         shard.followers(
             loop.expect { [weak self] followers in
                 guard let self else { return }
-                let recent = followers.filter { self.loop.nowMs - $0.value < IsolationWatch.lease }
+                let recent = followers.filter { self.loop.now - $0.value < IsolationWatch.lease }
                 collectContacts(rest.dropFirst(), heard: heard.union(recent.keys))
             })
     }

@@ -1,29 +1,30 @@
 import MartletBytes
+import MartletClocks
 
 /// Decides which brokers are dead because their leases have ended.
 ///
 /// The broker with the lowest id acts first. If it does not, the others follow one after the other: two that act at the same time do
 /// no harm, but one of them has worked in vain.
 struct LeaseExpiryMonitor {
-    /// How much later each broker acts than the one before it, in milliseconds.
-    static let step: Int64 = 200
+    /// How much later each broker acts than the one before it.
+    static let step = Interval.milliseconds(200)
 
     private struct Absence {
         let epoch: BrokerEpoch
-        let since: Int64
+        let since: MonotonicTime
     }
 
     private let nodeID: NodeID
-    /// How long a lease lasts, in milliseconds.
-    private let lease: Int64
+    /// How long a lease lasts.
+    private let lease: Interval
     /// When etcd last responded.
-    private var lastResponse: Int64?
+    private var lastResponse = MonotonicTime.distantPast
     /// Before this time a missing key proves nothing: etcd, or this broker, was away, and others may not have been able to
     /// keep their leases.
-    private var trustedFrom: Int64 = 0
+    private var trustedFrom = MonotonicTime.zero
     private var absences: [NodeID: Absence] = [:]
 
-    init(nodeID: NodeID, lease: Int64) {
+    init(nodeID: NodeID, lease: Interval) {
         self.nodeID = nodeID
         self.lease = lease
     }
@@ -32,10 +33,13 @@ struct LeaseExpiryMonitor {
     ///
     /// - Parameters:
     ///   - unfenced: the brokers that are expected to have one.
-    ///   - now: when etcd has responded, in milliseconds.
+    ///   - now: when etcd has responded.
     /// - Returns: the brokers that this one has to fence now.
-    mutating func update(alive: Set<NodeID>, unfenced: [NodeID: BrokerEpoch], now: Int64) -> [NodeID: BrokerEpoch] {
-        if lastResponse.map({ now - $0 > lease / 3 }) ?? true { trustedFrom = now + lease }
+    mutating func update(
+        alive: Set<NodeID>, unfenced: [NodeID: BrokerEpoch], now: MonotonicTime
+    ) -> [NodeID: BrokerEpoch] {
+        let silence = now - lastResponse
+        if silence * 3 > lease { trustedFrom = now + lease }
         lastResponse = now
         absences = unfenced.reduce(into: [:]) { found, broker in
             let (id, epoch) = broker

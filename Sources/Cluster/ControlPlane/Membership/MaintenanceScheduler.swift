@@ -1,14 +1,15 @@
 import MartletBytes
+import MartletClocks
 
 /// Decides when this broker runs background maintenance: preferred leaders, steps of reassignments and the like.
 ///
 /// The unfenced broker with the lowest id is responsible. Each other broker takes over after a longer delay.
 struct MaintenanceScheduler {
-    /// How much longer each broker waits than the one before it, in milliseconds.
-    static let step: Int64 = 1_000
+    /// How much longer each broker waits than the one before it.
+    static let step = Interval.milliseconds(1_000)
 
     private let nodeID: NodeID
-    private var undoneSince: Int64?
+    private var undoneSince: MonotonicTime?
 
     init(nodeID: NodeID) { self.nodeID = nodeID }
 
@@ -16,7 +17,7 @@ struct MaintenanceScheduler {
     ///   - isUndone: whether there is work to do.
     ///   - active: the brokers that may do it.
     /// - Returns: whether this broker has to do the work now.
-    mutating func isDue(isUndone: Bool, active: some Sequence<NodeID>, now: Int64) -> Bool {
+    mutating func isDue(isUndone: Bool, active: some Sequence<NodeID>, now: MonotonicTime) -> Bool {
         guard isUndone else {
             undoneSince = nil
             return false
@@ -29,6 +30,6 @@ struct MaintenanceScheduler {
             if id == nodeID { isActive = true }
             if id < nodeID { before += 1 }
         }
-        return isActive && now - since >= before * MaintenanceScheduler.step
+        return isActive && now - since >= MaintenanceScheduler.step * before
     }
 }

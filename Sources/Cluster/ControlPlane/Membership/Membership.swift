@@ -23,9 +23,8 @@ final class Membership {
         case outside, joining, serving, leaving, ended
     }
 
-    /// Another process with this broker's id may be one that was killed a moment ago. Its lease ends within this time, in
-    /// milliseconds.
-    private static let registrationTimeoutMs = Int64(OwnLease.seconds) * 3_000
+    /// Another process with this broker's id may be one that was killed a moment ago. Its lease ends within this time.
+    private static let registrationTimeout = Interval.seconds(3 * Int64(OwnLease.seconds))
     private static let pause = Interval.milliseconds(500)
 
     private let context: BrokerContext
@@ -41,7 +40,7 @@ final class Membership {
     /// Called once with the outcome of the first registration.
     private var joined: ((StartupError?) -> Void)?
     /// When the present attempt to join has begun.
-    private var joiningSince: Int64 = 0
+    private var joiningSince = MonotonicTime.zero
     private var hasServed = false
     /// Why the registration has to wait, as it was last logged.
     private var awaited: String?
@@ -81,13 +80,13 @@ final class Membership {
         joined = completion
         hasServed = true
         state = .joining
-        joiningSince = loop.nowMs
+        joiningSince = loop.now
         lease.keep { [self] in unfence() }
     }
 
     private func begin() {
         state = .joining
-        joiningSince = loop.nowMs
+        joiningSince = loop.now
         register()
     }
 
@@ -131,7 +130,7 @@ final class Membership {
 
     private func handle(_ refusal: ControllerError) {
         let reason = refusal.message ?? "\(refusal.code)"
-        if refusal.code == .duplicateBrokerRegistration, loop.nowMs - joiningSince < Membership.registrationTimeoutMs {
+        if refusal.code == .duplicateBrokerRegistration, loop.now - joiningSince < Membership.registrationTimeout {
             log.warning("waiting for the end of another broker with this id", metadata: ["reason": "\(reason)"])
             return again()
         }

@@ -44,14 +44,15 @@ final class ClusterStore {
             notify: notices.handle)
         self.metadataLog = metadataLog
         copies = MetadataCopyWriter(context, loop, jobs) {
-            let copy = metadataLog.copy(of: follower.image, clusterID: context.identity.id, time: loop.wallClockMs)
+            let copy = metadataLog.copy(
+                of: follower.image, clusterID: context.identity.id, time: loop.wallTime.timestamp)
             return (metadataLog.newestEntry, copy)
         }
         notices.onStop = { [unowned self] problem in onStop?(problem) }
     }
 
     /// Follows the log no longer. The next run has nothing to do with it.
-    func close(now: Int64) {
+    func close(now: WallTime) {
         copies.close()
         metadataLog.close(now: now) { _ in }
     }

@@ -55,7 +55,7 @@ struct EmbeddedOpening {
             ?? UUID.random(using: &random).description
         EmbeddedLog.open(
             path, on: context.partitions.fileSystem, mayBeNew: !context.hasPartitions,
-            wasClosed: home.directory.wasCleanShutdown, now: loop.wallClockMs, jobs: jobs
+            wasClosed: home.directory.wasCleanShutdown, now: loop.wallTime, jobs: jobs
         ) { opened in
             switch opened {
             case .success(let metadataLog): follow(metadataLog, completion)

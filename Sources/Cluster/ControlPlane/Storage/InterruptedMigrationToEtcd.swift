@@ -36,7 +36,7 @@ struct InterruptedMigrationToEtcd {
         let log = Logger(label: "controller")
         log.info("the metadata of this broker is in etcd", metadata: ["store": "\(successor.address)"])
         // After a clean stop, the next start expects a closed journal.
-        journal.close(now: loop.wallClockMs) { _ in
+        journal.close(now: loop.wallTime) { _ in
             do {
                 if try context.directoryOfCluster() != nil { return completion(.success(settings)) }
                 log.warning("the move of the metadata to etcd was interrupted: it goes on now")

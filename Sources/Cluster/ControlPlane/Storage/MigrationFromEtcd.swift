@@ -90,7 +90,7 @@ final class MigrationFromEtcd {
     }
 
     private func copy(_ image: ClusterImage, upTo newest: AppliedEntry) {
-        let now = loop.wallClockMs
+        let now = loop.wallTime
         home.jobs.run({ [returning, address = store.address] in
             Result { try returning.write(image, from: address, now: now) }
         }) { [self] written in
@@ -137,7 +137,7 @@ final class MigrationFromEtcd {
 
     private func open() {
         EmbeddedLog.open(
-            returning.metadata, on: context.partitions.fileSystem, mayBeNew: false, now: loop.wallClockMs,
+            returning.metadata, on: context.partitions.fileSystem, mayBeNew: false, now: loop.wallTime,
             jobs: home.jobs
         ) { [self] opened in
             switch opened {

@@ -142,7 +142,7 @@ final class MigrationToEtcd {
 
     private func endJournal(_ successor: LogSuccessor, _ completion: @escaping () -> Void) {
         home.log.hold()
-        journal.move(to: successor, now: loop.wallClockMs) { [self] outcome in
+        journal.move(to: successor, now: loop.wallTime) { [self] outcome in
             switch outcome {
             case .moved: completion()
             case .refused(let reason):
@@ -177,7 +177,7 @@ final class MigrationToEtcd {
         state = .grown
         home.log.goOn(with: store.metadataLog)
         // After a clean stop, the next start expects a closed journal.
-        journal.close(now: loop.wallClockMs) { _ in }
+        journal.close(now: loop.wallTime) { _ in }
         log.info(
             "the metadata is in etcd now: other brokers can join. Later starts of this broker find it there by themselves",
             metadata: ["cluster": "\(address?.name ?? "")"])

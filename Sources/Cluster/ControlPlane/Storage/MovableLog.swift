@@ -50,7 +50,7 @@ final class MovableLog: MetadataLog {
     }
 
     func propose(
-        _ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64,
+        _ records: [MetadataRecord], behind predecessor: ProposalID, now: WallTime,
         completion: @escaping (ProposalOutcome) -> Void
     ) {
         if isMoving {
@@ -60,9 +60,9 @@ final class MovableLog: MetadataLog {
         }
     }
 
-    func wantsSnapshot(now: Int64) -> Bool { !isMoving && log.wantsSnapshot(now: now) }
+    func wantsSnapshot(now: WallTime) -> Bool { !isMoving && log.wantsSnapshot(now: now) }
 
-    func writeSnapshot(of image: ClusterImage, now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+    func writeSnapshot(of image: ClusterImage, now: WallTime, completion: @escaping (_ problem: String?) -> Void) {
         if isMoving {
             completion("the metadata is moving")
         } else {
@@ -71,14 +71,14 @@ final class MovableLog: MetadataLog {
     }
 
     func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64,
+        before offset: Int64, keeping image: ClusterImage, now: WallTime,
         completion: @escaping (_ problem: String?) -> Void
     ) {
         guard !isMoving else { return completion("the metadata is moving") }
         log.eraseHistory(before: offset, keeping: image, now: now, completion: completion)
     }
 
-    func close(now: Int64, completion: @escaping (_ problem: String?) -> Void) {
+    func close(now: WallTime, completion: @escaping (_ problem: String?) -> Void) {
         log.close(now: now, completion: completion)
     }
 }

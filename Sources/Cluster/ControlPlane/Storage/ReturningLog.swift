@@ -1,4 +1,5 @@
 import MartletBrokerCore
+import MartletClocks
 import MartletEmbeddedStore
 import MartletFiles
 import MartletLogStorage
@@ -47,7 +48,7 @@ struct ReturningLog: Sendable {
     /// nil if the copy was interrupted.
     func formerStore() throws(FileError) -> String? { try ReturningLog.formerStore(of: copy, fileSystem) }
 
-    func write(_ image: ClusterImage, from store: String, now: Int64) throws {
+    func write(_ image: ClusterImage, from store: String, now: WallTime) throws {
         try EmbeddedLog.write(image, to: copy, on: fileSystem, now: now)
         // The copy is complete when this file has its name.
         try fileSystem.replace("\(copy)/\(ReturningLog.formerStoreFile)", with: Array(store.utf8), sync: true)

@@ -47,15 +47,15 @@ final class Balancer {
         view = shard.view
         loop = shard.loop
         controllerChannel = shard.controllerChannel
-        history = ClusterHistory(now: shard.loop.nowMs)
+        history = ClusterHistory(now: shard.loop.now)
 
     }
 
     private var settings: BrokerConfiguration.Balancer { view.configuration.current.balancer }
 
     func metadataChanged(_ delta: ClusterDelta) {
-        if !delta.changedBrokers.isEmpty { history.observeBrokers(of: delta.image, now: loop.nowMs) }
-        if settings.isEnabled { history.observeMoves(in: delta, now: loop.nowMs) }
+        if !delta.changedBrokers.isEmpty { history.observeBrokers(of: delta.image, now: loop.now) }
+        if settings.isEnabled { history.observeMoves(in: delta, now: loop.now) }
         updateTimer()
     }
 
@@ -102,7 +102,7 @@ final class Balancer {
 
     private func plan(with reports: [NodeID: DescribeLoadResponse], completion: @escaping (Evaluation) -> Void) {
         forgetOldMoves()
-        let job = { @Sendable [image = view.image, settings, history, now = loop.nowMs] in
+        let job = { @Sendable [image = view.image, settings, history, now = loop.now] in
             let cluster = ClusterLoad(image, reports: reports, history: history, settings: settings, now: now)
             let plan = BalancePlanner.plan(cluster, diskLimitPercent: settings.diskPercent)
             return Evaluation(image: image, settings: settings, cluster: cluster, plan: plan)
@@ -111,8 +111,8 @@ final class Balancer {
     }
 
     private func forgetOldMoves() {
-        let cooldown = settings.interval * Balancer.cooldownIntervals
-        history.forgetMoves(before: settings.isEnabled ? loop.nowMs - cooldown : .max)
+        let cooldown = Interval.milliseconds(settings.interval) * Balancer.cooldownIntervals
+        history.forgetMoves(before: settings.isEnabled ? loop.now - cooldown : .distantFuture)
     }
 
     // MARK: Acting

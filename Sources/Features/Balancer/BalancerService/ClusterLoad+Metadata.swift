@@ -1,5 +1,6 @@
 import MartletBalancing
 import MartletBytes
+import MartletClocks
 import MartletConfiguration
 import MartletKafkaMessages
 import MartletMetadata
@@ -12,10 +13,11 @@ extension ClusterLoad {
     ///   - now: the time by the clock of `history`.
     init(
         _ image: ClusterImage, reports: [NodeID: DescribeLoadResponse], history: ClusterHistory,
-        settings: BrokerConfiguration.Balancer, now: Int64
+        settings: BrokerConfiguration.Balancer, now: MonotonicTime
     ) {
+        let brokerTimeout = Interval.milliseconds(settings.brokerTimeout)
         var brokers = image.brokers.values.map { registered in
-            let isLost = history.timeFenced(registered.id, now: now).map { $0 >= settings.brokerTimeout } ?? false
+            let isLost = history.timeFenced(registered.id, now: now).map { $0 >= brokerTimeout } ?? false
             var broker = Broker(registered, report: reports[registered.id], isLost: isLost)
             broker.isInMaintenance = settings.brokersInMaintenance.contains(registered.id.rawValue)
             return broker
@@ -40,7 +42,7 @@ extension ClusterLoad {
             }
         }
         // The planner takes a broker that it does not know for lost. After a restore, such a broker may only be late to start.
-        let mayBeLate = now - history.startTime < settings.brokerTimeout
+        let mayBeLate = now - history.startTime < brokerTimeout
         for id in Set(partitions.lazy.flatMap(\.replicas)) where image.brokers[id] == nil {
             guard mayBeLate || settings.brokersInMaintenance.contains(id.rawValue) else { continue }
             brokers.append(Broker(id: id, rack: nil, state: .down))

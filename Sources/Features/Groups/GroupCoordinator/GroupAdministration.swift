@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletCoordination
 import MartletKafkaMessages
@@ -42,7 +43,8 @@ struct GroupAdministration {
         store.deleteShares(of: name, &effects)
         store.remove(name, group, &effects)
         history.note(
-            GroupEvent(time: effects.now.wall, generation: group.generation, kind: .deleted, reason: "on request"),
+            GroupEvent(
+                time: effects.now.wall.timestamp, generation: group.generation, kind: .deleted, reason: "on request"),
             of: name)
         effects.reply(token, .deleteGroup(.none))
     }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -25,7 +26,8 @@ final class GroupEventRecorder {
         _ now: CoordinatorTime
     ) {
         note(
-            GroupEvent(time: now.wall, generation: group.generation, kind: kind, member: member, reason: reason),
+            GroupEvent(
+                time: now.wall.timestamp, generation: group.generation, kind: kind, member: member, reason: reason),
             of: name)
     }
 
@@ -35,7 +37,8 @@ final class GroupEventRecorder {
     ) {
         let epoch = store.groups[name]?.generation ?? -1
         note(
-            GroupEvent(time: now.wall, generation: epoch, kind: kind, member: member, reason: reason), of: name)
+            GroupEvent(time: now.wall.timestamp, generation: epoch, kind: kind, member: member, reason: reason),
+            of: name)
     }
 
     func remember(_ refusal: GroupRefusal, _ now: CoordinatorTime) {
@@ -49,7 +52,7 @@ final class GroupEventRecorder {
     ) {
         guard store.groups[name] != nil || histories.has(name) else { return }
         let event = GroupEvent(
-            time: now.wall, generation: store.groups[name]?.generation ?? -1, kind: .refused, member: member,
+            time: now.wall.timestamp, generation: store.groups[name]?.generation ?? -1, kind: .refused, member: member,
             reason: "\(reason) (\(error))")
         histories.note(event, error, of: name)
         notify(event, of: name)

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletCoordination
 import MartletKafkaMessages
@@ -131,7 +132,7 @@ extension Effects<GroupMachine> {
     /// When a deadline passes, in milliseconds since 1970; nil if the deadline is not set.
     fileprivate func moment(of timer: GroupTimer) -> Int64? {
         guard let deadline = deadline(of: timer) else { return nil }
-        let (moment, overflow) = now.wall.addingReportingOverflow(deadline - now.clock)
-        return overflow ? nil : moment
+        guard deadline < .distantFuture else { return nil }
+        return (now.wall + (deadline - now.clock)).timestamp
     }
 }

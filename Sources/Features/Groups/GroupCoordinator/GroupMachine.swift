@@ -1,5 +1,6 @@
 import MartletBugInjection
 public import MartletBytes
+import MartletClocks
 import MartletCollections
 public import MartletCoordination
 public import MartletKafkaMessages
@@ -154,7 +155,7 @@ public struct GroupMachine: CoordinatorMachine {
     }
 
     public mutating func loaded(_ effects: inout Effects<GroupMachine>) {
-        history.histories.since = effects.now.wall
+        history.histories.since = effects.now.wall.timestamp
         effects.schedule(.offsetExpiry, after: store.rules.offsetExpiryInterval)
         // When an empty group changes its protocol, its old records are deleted and no new ones are written. Its
         // offsets still belong to a group.

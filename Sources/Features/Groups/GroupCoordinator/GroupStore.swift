@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletCoordination
 import MartletKafkaMessages
@@ -27,11 +28,11 @@ final class GroupStore {
     /// By group: the patterns that its next heartbeats evaluate.
     var duePatterns: [Name: ArraySlice<Name>] = [:]
     /// By streams group: until when its first target is delayed, by `CoordinatorTime.clock`.
-    var initialDelays: [Name: Int64] = [:]
+    var initialDelays: [Name: MonotonicTime] = [:]
     /// By streams group: the member that has asked all to shut down.
     var shutdowns: [Name: Name] = [:]
     /// By streams group: until when no member is asked for the topology's description, by `CoordinatorTime.clock`.
-    var descriptionBackoffs: [Name: Int64] = [:]
+    var descriptionBackoffs: [Name: MonotonicTime] = [:]
 
     init(image: ClusterImage, rules: GroupRules) {
         self.image = image

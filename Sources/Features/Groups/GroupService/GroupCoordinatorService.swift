@@ -40,7 +40,7 @@ package final class GroupCoordinatorService: ShardService {
         groups = CoordinatorRegistry(topic: .groups, host: shard.partitions, writer: writer)
         series = GroupSeries(view.configurationAtStart.observability, shardCount: view.context.shardCount)
         groups.loadEnded = { [unowned self] in logLoaded() }
-        loop.repeat(every: .milliseconds(200)) { [unowned self] in self.notices.settle(at: self.loop.nowMs) }
+        loop.repeat(every: .milliseconds(200)) { [unowned self] in self.notices.settle(at: self.loop.now) }
     }
 
     package var apis: [ServedApi] {
@@ -76,7 +76,7 @@ package final class GroupCoordinatorService: ShardService {
         GroupMachine(
             image: view.image, rules: view.groupRules, patterns: Re2Patterns(),
             offload: { [unowned self] in run($0, for: partition) },
-            observer: { [unowned loop, notices] in notices.record($0, at: loop.nowMs) })
+            observer: { [unowned loop, notices] in notices.record($0, at: loop.now) })
     }
 
     private func run(_ job: AssignmentJob, for partition: Int32) {

@@ -7,8 +7,7 @@ import MartletRuntime
 final class GroupNoticeLogger {
     private(set) var log = LimitedLogger(Logger(label: "group"))
 
-    /// - Parameter now: milliseconds of a monotonic clock.
-    func record(_ notice: GroupNotice, at now: Int64) {
+    func record(_ notice: GroupNotice, at now: MonotonicTime) {
         let event = notice.event
         switch event.kind {
         case .rebalanceEnded: log.info("rebalanced", at: now, metadata: notice.described(by: "because", notice.cause))
@@ -20,7 +19,7 @@ final class GroupNoticeLogger {
     }
 
     /// Logs how many lines the rate limit dropped. To be called at regular intervals.
-    func settle(at now: Int64) { log.settle(at: now) }
+    func settle(at now: MonotonicTime) { log.settle(at: now) }
 }
 
 extension GroupNotice {

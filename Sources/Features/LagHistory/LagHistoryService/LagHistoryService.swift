@@ -85,9 +85,9 @@ package final class LagHistoryService: ShardService {
             state = .idle
             return
         }
-        let now = loop.wallClockMs
-        let next = LagSlot(containing: now + min(delay, interval) + interval, interval: interval)
-        let timer = loop.schedule(after: .milliseconds(next.startTime - now)) { [unowned self] in
+        let now = loop.wallTime
+        let next = LagSlot(containing: now.timestamp + min(delay, interval) + interval, interval: interval)
+        let timer = loop.schedule(after: .milliseconds(next.startTime - now.timestamp)) { [unowned self] in
             sample(interval: interval)
         }
         state = .waiting(timer, interval: interval)
@@ -95,7 +95,7 @@ package final class LagHistoryService: ShardService {
 
     private func sample(interval: Int64) {
         // Timers follow another clock, and may fire a moment before the slot begins. So this takes the nearest start.
-        let slot = LagSlot(containing: loop.wallClockMs + interval / 2, interval: interval)
+        let slot = LagSlot(containing: loop.wallTime.timestamp + interval / 2, interval: interval)
         let round = SamplingRound(slot: slot, coordinators: groups.running, logs: logs, loop: loop)
         state = .sampling(round)
         round.start { [unowned self] in scheduleRound(notWithin: 0) }
@@ -116,7 +116,7 @@ package final class LagHistoryService: ShardService {
         groups.coordinator(of: group).flatMap { coordinator in
             guard let machine = coordinator.machine else { return .failure(.loading) }
             guard let interval else { return .success(nil) }
-            let newest = LagSlot(containing: loop.wallClockMs, interval: interval)
+            let newest = LagSlot(containing: loop.wallTime.timestamp, interval: interval)
             return .success(machine.lagHistory(of: Name(group), through: newest))
         }
     }

@@ -31,7 +31,7 @@ final class MirrorCheckpoints {
         partition.fail(reason, at: loop.now)
         guard partition.failures == Self.failuresBeforeWarning else { return }
         log.warning(
-            "cannot mirror a partition, trying again", at: loop.nowMs,
+            "cannot mirror a partition, trying again", at: loop.now,
             metadata: partition.logFields(["reason": "\(reason)"]))
     }
 
@@ -41,7 +41,7 @@ final class MirrorCheckpoints {
         partition.fail(reason, at: loop.now)
         let advice = "martlet mirror status \(partition.topic.mirror) says how to go on"
         log.error(
-            "the mirroring of a partition halts", at: loop.nowMs,
+            "the mirroring of a partition halts", at: loop.now,
             metadata: partition.logFields(["reason": "\(reason)", "advice": "\(advice)"]))
         change(partition) { $0.halt = reason }
     }
@@ -49,7 +49,7 @@ final class MirrorCheckpoints {
     /// Stores offsets that the source has deleted before they were mirrored.
     func storeGap(_ gap: Range<Int64>, of partition: MirroredPartition) {
         log.warning(
-            "the source has deleted records before they were mirrored", at: loop.nowMs,
+            "the source has deleted records before they were mirrored", at: loop.now,
             metadata: partition.logFields(["first": .init(gap.lowerBound), "end": .init(gap.upperBound)]))
         change(partition) { checkpoint in
             // A gap that has grown since it was stored replaces its earlier entry.
@@ -64,7 +64,7 @@ final class MirrorCheckpoints {
             offset: partition.hosted.log.logEndOffset, sourceEndOffset: partition.progress.sourceEnd ?? -1,
             openTransactions: partition.openTransactions)
         log.info(
-            "the mirroring of a partition ends", at: loop.nowMs,
+            "the mirroring of a partition ends", at: loop.now,
             metadata: partition.logFields(["offset": .init(end.offset), "aborted": .init(end.openTransactions.count)]))
         change(partition) { $0.end = end }
     }

@@ -85,7 +85,7 @@ final class MirrorFetcher {
         if PlantedBug.slowMirrorDoesNotProbe.isOn, partition.mirroring.isFollowing {
             return .init(start: log.logStartOffset, end: log.logEndOffset)
         }
-        return partition.position(now: loop.wallClockMs, hasSourceRetention: hasSourceRetention)
+        return partition.position(now: loop.wallTime, hasSourceRetention: hasSourceRetention)
     }
 
     /// Stops fetching. Responses in flight are ignored, and the partitions' next fetcher checks the source again.
@@ -210,11 +210,11 @@ final class MirrorFetcher {
 
     private func handleBounds(start: Int64, end: Int64, of partition: MirroredPartition) {
         partition.sourceEpoch = client.metadata.partition(partition.source)?.leaderEpoch ?? -1
-        partition.progress.sourceResponded(end: end, now: loop.nowMs)
+        partition.progress.sourceResponded(end: end, now: loop.now)
         let canContinue = revalidate(partition)
         guard canContinue else { return }
         let verdict = partition.mirroring.receive(
-            sourceStart: start, end: end, at: position(of: partition), now: loop.nowMs)
+            sourceStart: start, end: end, at: position(of: partition), now: loop.now)
         apply(verdict, to: partition)
     }
 
@@ -350,7 +350,7 @@ final class MirrorFetcher {
             checkpoints.retryLater(partition, reason: "the source sends a damaged message at offset \(error.offset)")
             return
         }
-        partition.progress.sourceResponded(end: header.highWatermark, now: loop.nowMs)
+        partition.progress.sourceResponded(end: header.highWatermark, now: loop.now)
         let verdict = partition.mirroring.judge(
             header, UnsafeRawBufferPointer(records), at: position(of: partition), scratch: environment.scratch)
         let isEmpty = partition.hosted.log.logStartOffset == partition.hosted.log.logEndOffset
@@ -365,7 +365,7 @@ final class MirrorFetcher {
     private func chargeRateLimit(bytes: Int) {
         guard let bytesPerSecond else { return }
         let cost = Interval.nanoseconds(Int64(bytes) * 1_000_000_000 / bytesPerSecond)
-        let earliestStart = MonotonicTime(nanoseconds: loop.now.nanoseconds - Self.burstNanoseconds)
+        let earliestStart = loop.now - .nanoseconds(Self.burstNanoseconds)
         throttledUntil = max(throttledUntil, earliestStart) + cost
     }
 

@@ -56,10 +56,8 @@ final class MirroredPartition {
 
     /// Describes the local log for `mirroring`.
     ///
-    /// - Parameters:
-    ///   - now: milliseconds since 1970.
-    ///   - hasSourceRetention: whether the mirrored topic's `delete.retention.ms` is the source's.
-    func position(now: Int64, hasSourceRetention: Bool) -> PartitionMirror.Position {
+    /// - Parameter hasSourceRetention: whether the mirrored topic's `delete.retention.ms` is the source's.
+    func position(now: WallTime, hasSourceRetention: Bool) -> PartitionMirror.Position {
         let log = hosted.log
         let open = log.openTransactions.map {
             PartitionMirror.OpenTransaction(
@@ -100,7 +98,7 @@ final class MirroredPartition {
             index: hosted.id.partition, problem: problem, startOffset: hosted.log.logStartOffset,
             committedOffset: hosted.replica.highWatermark, transactions: openTransactions.prefix(100).map { .init($0) })
         status.mirroringState = problem == nil ? .copying : .waiting
-        progress.describe(into: &status, now: loop.nowMs, wallClockMs: loop.wallClockMs)
+        progress.describe(into: &status, now: loop.now, wallTime: loop.wallTime)
         return status
     }
 }

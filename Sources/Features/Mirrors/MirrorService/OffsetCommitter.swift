@@ -30,7 +30,7 @@ final class OffsetCommitter {
         self.view = view
     }
 
-    private var now: Int64 { coordinators.writer.loop.nowMs }
+    private var now: MonotonicTime { coordinators.writer.loop.now }
 
     /// Drops the ledgers of deleted mirrors.
     func keep(only mirrors: some Collection<String>) { ledgers = ledgers.filter { mirrors.contains($0.key) } }

@@ -142,7 +142,7 @@ final class RegistryWriter {
     }
 
     private func store(_ decision: RegistryDecision, of write: Write, at offset: Int64, as leader: LocalSchemasLeader) {
-        guard let batch = BatchBuilder.batch(of: decision.records, timestamp: loop.wallClockMs) else {
+        guard let batch = BatchBuilder.batch(of: decision.records, timestamp: loop.wallTime.timestamp) else {
             return write.completion.finish(RegistryResponse(RegistryError(.schemaTooLarge, "The change is too large.")))
         }
         append(batch, offset, leader) { [self] outcome in

@@ -18,12 +18,11 @@ struct BackupReport: Sendable {
         let remote: RemoteImage
         let worker: RemoteWorker.Status
         let shards: [ShardFacts]
-        /// Milliseconds since 1970.
-        let nowMs: Int64
+        let now: WallTime
 
         /// nil unless the backup is running.
         var pointAgeSeconds: Double? {
-            remote.store.map { Double(max(nowMs - ($0.completePointTime ?? $0.creationTime), 0)) / 1_000 }
+            remote.store.map { Double(now.ageMs(of: $0.completePointTime ?? $0.creationTime)) / 1_000 }
         }
     }
 

@@ -60,12 +60,12 @@ package final class EventLoopEnvironment: RemoteEnvironment {
 
     package init(_ loop: EventLoop) { self.loop = loop }
 
-    package var nowMs: Int64 { loop.nowMs }
-    package var wallClockMs: Int64 { loop.wallClockMs }
-    package var expiryClockMs: Int64 { loop.expiryClockMs }
+    package var now: MonotonicTime { loop.now }
+    package var wallTime: WallTime { loop.wallTime }
+    package var expiryTime: WallTime { loop.expiryTime }
 
-    package func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) {
-        loop.schedule(after: .milliseconds(wait), action)
+    package func schedule(after wait: Interval, _ action: @escaping () -> Void) {
+        loop.schedule(after: wait, action)
     }
 
     package func randomNumber() -> UInt64 { random.next() }

@@ -131,7 +131,7 @@ package final class RemoteStorageService: ShardService {
             } completion: { [self] (status: RemoteWorker.Status?) in
                 let facts = BackupReport.Facts(
                     remote: view.image.remote, worker: status ?? RemoteWorker.Status(),
-                    shards: shards, nowMs: loop.wallClockMs)
+                    shards: shards, now: loop.wallTime)
                 completion(.success(MetricsSection(BackupReport(facts: facts).write)))
             }
         }

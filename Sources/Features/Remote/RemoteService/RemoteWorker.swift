@@ -45,7 +45,7 @@ final class RemoteWorker {
 
     private lazy var uploader = Uploader(bucket: bucket, logs: shards, metadata: shards) { [unowned self] key, error in
         rewriteLog.warning(
-            "records could not be uploaded a second time: a later round tries again", at: loop.nowMs,
+            "records could not be uploaded a second time: a later round tries again", at: loop.now,
             metadata: ["partition": "\(image.topics.name(of: key))", "error": "\(error)"])
     }
     private let driverParts: RoundDriver.Parts

@@ -87,7 +87,7 @@ final class ShardRecoveries {
         switch result {
         case .success where attempt.hosted.replica.isLeader:
             log.info(
-                "recovered a partition from the bucket", at: loop.nowMs,
+                "recovered a partition from the bucket", at: loop.now,
                 metadata: ["partition": "\(name)", "end": .init(attempt.pointer.offsets.upperBound)])
         case .failure(let error) where attempt.hosted.recovery.isActive:
             failures[key] = "\(name) cannot recover from the bucket: \(error)"
@@ -95,7 +95,7 @@ final class ShardRecoveries {
                 error.isDamage
                 ? ". To give up its records in the bucket, set martlet.remote.backup.enable=false on its topic" : ""
             log.error(
-                "a partition does not serve yet, because it cannot recover from the bucket\(advice)", at: loop.nowMs,
+                "a partition does not serve yet, because it cannot recover from the bucket\(advice)", at: loop.now,
                 metadata: ["partition": "\(name)", "error": "\(error)"])
         case .success, .failure:
             break

@@ -46,7 +46,7 @@ final class ShardRemoteLogs {
 
     private func warn(_ message: String, of hosted: HostedPartition, because error: RemoteError) {
         guard !service.hasEnded else { return }
-        log.warning("\(message)", at: loop.nowMs, metadata: ["partition": "\(hosted.id)", "error": "\(error)"])
+        log.warning("\(message)", at: loop.now, metadata: ["partition": "\(hosted.id)", "error": "\(error)"])
     }
 }
 
@@ -68,13 +68,13 @@ extension ShardRemoteLogs: RemoteLogs {
         }
     }
 
-    /// A search holds up its connection, so it ends after `searchTimeoutMs` even if a request still hangs.
+    /// A search holds up its connection, so it ends after `searchTimeout` even if a request still hangs.
     func search(
         _ search: TimestampSearch, in pointer: RemotePointer, from start: Int64,
         completion: @escaping (Result<TimestampedOffset?, SearchFailure>) -> Void
     ) {
         var pending = Optional(completion)
-        let timer = loop.schedule(after: .milliseconds(RemoteLogReader.searchTimeoutMs)) {
+        let timer = loop.schedule(after: RemoteLogReader.searchTimeout) {
             pending.take()?(.failure(SearchFailure()))
         }
         service.callReader { reader, reply in

@@ -1,14 +1,13 @@
+import MartletClocks
 import MartletController
 
 /// The time and the randomness of the thread on which this module's objects live.
 public protocol RemoteEnvironment: AnyObject {
-    /// Milliseconds of a monotonic clock.
-    var nowMs: Int64 { get }
-    /// Milliseconds since 1970.
-    var wallClockMs: Int64 { get }
-    /// The same without the clock's jumps ahead, so that a wrong clock does not make everything expire.
-    var expiryClockMs: Int64 { get }
-    func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void)
+    var now: MonotonicTime { get }
+    var wallTime: WallTime { get }
+    /// The wall clock without its jumps ahead, so that a wrong clock does not make everything expire.
+    var expiryTime: WallTime { get }
+    func schedule(after wait: Interval, _ action: @escaping () -> Void)
     func randomNumber() -> UInt64
 }
 

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 
 /// What one fetch acquires in one partition, batch by batch.
 public struct Acquisition: Sendable {
@@ -58,7 +59,7 @@ public struct Acquisition: Sendable {
     ///
     /// Records near their delivery limit are not mixed with others. If one of them crashes its worker, all that were
     /// delivered with it lose a delivery too.
-    func accepts(_ range: InFlightRange, now: Int64, rules: ShareRules) -> Bool {
+    func accepts(_ range: InFlightRange, now: MonotonicTime, rules: ShareRules) -> Bool {
         guard range.isAvailable(at: now) else { return false }
         if isShrunk { return range.deliveries &+ 1 == ranges.last?.deliveries }
         return !demand.hasRecords || rules.shrunkPortion(of: range) == nil

@@ -1,11 +1,12 @@
 import MartletBytes
+import MartletClocks
 
 extension InFlightRecords {
     /// A record that has been available for longer goes before those with lower offsets.
-    private static let starvationMs: Int64 = 100
+    private static let starvationTime = Interval.milliseconds(100)
 
     /// How many offsets below `end` can be acquired now.
-    public func availableCount(below end: Int64, now: Int64) -> Int64 {
+    public func availableCount(below end: Int64, now: MonotonicTime) -> Int64 {
         let retries = count { $0.isAvailable(at: now) && $0.offsets.lowerBound < end }
         guard fetchesTakeNewRecords else { return retries }
         return retries + max(end - nextOffset, 0)
@@ -16,9 +17,9 @@ extension InFlightRecords {
     /// That is the start, except in a group with deferrals whose workers are behind. There it is the record that has been
     /// available for the longest time. Otherwise a frequent key with a backlog would always have the lowest offset, and a
     /// worker that takes one record at a time would get no other key.
-    public func firstOffsetToAcquire(below end: Int64, now: Int64) -> Int64 {
+    public func firstOffsetToAcquire(below end: Int64, now: MonotonicTime) -> Int64 {
         guard deferralRules.needsScan else { return 0 }
-        var oldest = (offset: Int64(0), availableSince: now - Self.starvationMs)
+        var oldest = (offset: Int64(0), availableSince: now - Self.starvationTime)
         for range in ranges where range.offsets.lowerBound < end {
             guard case .available(let since) = range.state, since < oldest.availableSince else { continue }
             oldest = (range.offsets.lowerBound, since)
@@ -27,7 +28,7 @@ extension InFlightRecords {
     }
 
     /// The first offsets from `offset` on that the acquisition can take, if the log has them.
-    public func nextAvailable(from offset: Int64, for acquisition: Acquisition, now: Int64, rules: ShareRules)
+    public func nextAvailable(from offset: Int64, for acquisition: Acquisition, now: MonotonicTime, rules: ShareRules)
         -> Range<Int64>?
     {
         guard !acquisition.allowance.isMet else { return nil }
@@ -40,7 +41,7 @@ extension InFlightRecords {
     }
 
     /// The offset behind the first `count` available records among `offsets`, or before a larger gap between them.
-    public func endOfCluster(in offsets: Range<Int64>, count: Int64, largestGap: Int64, now: Int64) -> Int64 {
+    public func endOfCluster(in offsets: Range<Int64>, count: Int64, largestGap: Int64, now: MonotonicTime) -> Int64 {
         var end = offsets.lowerBound
         var remaining = count
         for index in indices(of: offsets) where ranges[index].isAvailable(at: now) {
@@ -56,10 +57,10 @@ extension InFlightRecords {
     ///
     /// - Precondition: they begin at or before `nextOffset`.
     public mutating func acquire(
-        _ batch: Range<Int64>, into acquisition: inout Acquisition, now: Int64, rules: ShareRules
+        _ batch: Range<Int64>, into acquisition: inout Acquisition, now: MonotonicTime, rules: ShareRules
     ) {
         precondition(batch.lowerBound <= nextOffset, "no record is passed over unseen")
-        let lock = InFlightRange.State.acquired(by: acquisition.member, until: now + rules.lockDuration)
+        let lock = InFlightRange.State.acquired(by: acquisition.member, until: now + .milliseconds(rules.lockDuration))
 
         // Records that were delivered before, or admitted. The loop changes `ranges`, so it runs over a copy.
         if batch.lowerBound < nextOffset {
@@ -85,8 +86,8 @@ extension InFlightRecords {
     /// - Parameter present: the offsets that have a record, in ascending order.
     /// - Precondition: `batch` begins at or before `nextOffset`.
     public mutating func acquire(
-        _ batch: Range<Int64>, withRecordsAt present: [Range<Int64>], into acquisition: inout Acquisition, now: Int64,
-        rules: ShareRules
+        _ batch: Range<Int64>, withRecordsAt present: [Range<Int64>], into acquisition: inout Acquisition,
+        now: MonotonicTime, rules: ShareRules
     ) {
         var position = batch.lowerBound
         for run in present {
@@ -102,11 +103,11 @@ extension InFlightRecords {
     }
 
     /// Takes back an acquisition that its member has not heard of. It does not count as a delivery.
-    public mutating func withdraw(_ acquisition: Acquisition, now: Int64) {
+    public mutating func withdraw(_ acquisition: Acquisition, now: MonotonicTime) {
         for range in acquisition.ranges { withdraw(range.offsets, from: acquisition.member, now: now) }
     }
 
-    mutating func withdraw(_ offsets: Range<Int64>, from member: Name, now: Int64) {
+    mutating func withdraw(_ offsets: Range<Int64>, from member: Name, now: MonotonicTime) {
         update(offsets, addingDeliveries: -1) { $0.holder == member ? .available(from: now) : $0.state }
     }
 

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletKafkaMessages
 
 extension InFlightRecords {
@@ -12,15 +13,14 @@ extension InFlightRecords {
 
     /// Loads a stored state. The time since it was written is deducted from its pauses.
     ///
-    /// - Parameter wall: milliseconds since 1970.
     /// - Throws: if the ranges are malformed.
-    public init(_ value: SharePartitionValue, now: Int64, wall: Int64) throws(DecodeError) {
+    public init(_ value: SharePartitionValue, now: MonotonicTime, wall: WallTime) throws(DecodeError) {
         guard value.nextOffset >= 0 else { throw .invalidLength }
         nextOffset = value.nextOffset
         deadCount = value.deadCount
         rewoundCount = value.rewoundCount
         deletedCount = value.deletedCount
-        let elapsed = max(wall &- value.writeTimestamp, 0)
+        let elapsed = wall.ageMs(of: value.writeTimestamp)
         try value.ranges.withUnsafeBufferPointer { bytes throws(DecodeError) in
             var cursor = ByteCursor(UnsafeRawBufferPointer(bytes))
             if bytes.first == Self.deferralMarker {
@@ -42,7 +42,7 @@ extension InFlightRecords {
     }
 
     /// Sets the offsets, counts, ranges and timestamp of a value.
-    public func store(in value: inout SharePartitionValue, now: Int64, wall: Int64) {
+    public func store(in value: inout SharePartitionValue, now: MonotonicTime, wall: WallTime) {
         var writer = ByteWriter()
         if hasDeferredRecords {
             writer.write(Self.deferralMarker)
@@ -62,7 +62,7 @@ extension InFlightRecords {
             }
         }
         value.ranges = writer.bytes
-        value.writeTimestamp = wall
+        value.writeTimestamp = wall.timestamp
         value.nextOffset = nextOffset
         value.deadCount = deadCount
         value.rewoundCount = rewoundCount
@@ -83,19 +83,19 @@ extension InFlightRecords {
 /// A stored range is five varints: its distance from the one before, its length, its deliveries, its first portion, and
 /// its state. The state is the rest of its pause in milliseconds, a `DeadReason`, or `blockingCode`.
 extension InFlightRange {
-    /// The longest pause that can be stored, in milliseconds. It is almost 25 days.
-    static let longestPause = Int64(Int32.max)
+    /// The longest pause that can be stored. It is almost 25 days.
+    static let longestPause = Interval.milliseconds(Int64(Int32.max))
     private static let blockingCode: Int64 = -64
 
-    fileprivate init(from cursor: inout ByteCursor, within limits: Range<Int64>, now: Int64, elapsed: Int64)
+    fileprivate init(from cursor: inout ByteCursor, within limits: Range<Int64>, now: MonotonicTime, elapsed: Int64)
         throws(DecodeError)
     {
         offsets = try cursor.offsets(within: limits)
         deliveries = Int16(try cursor.varlong(atLeast: 0, atMost: Int64(Int16.max)))
         firstPortion = try cursor.varlong(atLeast: 0, atMost: .max)
-        let stateCode = try cursor.varlong(atLeast: Self.blockingCode, atMost: Self.longestPause)
+        let stateCode = try cursor.varlong(atLeast: Self.blockingCode, atMost: Self.longestPause.milliseconds)
         if stateCode >= 0 {
-            state = .available(from: now + max(stateCode - elapsed, 0))
+            state = .available(from: now + .milliseconds(max(stateCode - elapsed, 0)))
         } else if let reason = DeadReason(rawValue: stateCode) {
             state = .archiving(reason)
         } else if stateCode == Self.blockingCode {
@@ -106,10 +106,10 @@ extension InFlightRange {
     }
 
     /// Locks are not stored: an acquired record is available after a restart, and its present delivery does not count.
-    fileprivate func write(to writer: inout ByteWriter, after previousEnd: Int64, now: Int64) {
+    fileprivate func write(to writer: inout ByteWriter, after previousEnd: Int64, now: MonotonicTime) {
         let stateCode: Int64 =
             switch state {
-            case .available(let from): max(from - now, 0)
+            case .available(let from): max((from - now).millisecondsRoundedUp, 0)
             case .acquired: 0
             case .archiving(let reason): reason.rawValue
             case .blocking: Self.blockingCode

@@ -7,10 +7,10 @@ import MartletKafkaProtocol
 
 /// Consecutive records that were delivered or admitted, are not finished, and are in the same state.
 public struct InFlightRange: Equatable, Sendable {
-    /// What the records wait for. Times are milliseconds of a monotonic clock.
+    /// What the records wait for.
     public enum State: Equatable, Sendable {
-        case available(from: Int64)
-        case acquired(by: Name, until: Int64)
+        case available(from: MonotonicTime)
+        case acquired(by: Name, until: MonotonicTime)
         /// They wait for their dead letters.
         case archiving(DeadReason)
         /// They are dead, and block their keys until somebody redrives or skips them.
@@ -41,7 +41,7 @@ public struct InFlightRange: Equatable, Sendable {
     /// The deliveries without the present one.
     var endedDeliveries: Int16 { isAcquired ? deliveries - 1 : deliveries }
 
-    func isAvailable(at now: Int64) -> Bool {
+    func isAvailable(at now: MonotonicTime) -> Bool {
         guard case .available(let pauseEnd) = state else { return false }
         return pauseEnd <= now
     }
@@ -54,7 +54,7 @@ public struct InFlightRange: Equatable, Sendable {
     }
 }
 
-/// The delivery state of one partition for one share group. `now` is in milliseconds of a monotonic clock.
+/// The delivery state of one partition for one share group.
 public struct InFlightRecords: Equatable, Sendable {
     /// With so many ranges no further record gets its first delivery.
     public static var maximumRanges: Int { Threshold.shareRanges.isSmall ? 16 : 10_000 }
@@ -89,7 +89,7 @@ public struct InFlightRecords: Equatable, Sendable {
     /// No unfinished record has a lower offset. Unless records are deferred, it is the first unfinished one.
     public var startOffset: Int64 {
         // The report's offset does not depend on the time.
-        min(firstInFlightOffset, deferralReport(wall: 0).startOffset)
+        min(firstInFlightOffset, deferralReport(wall: WallTime(timestamp: 0)).startOffset)
     }
 
     var firstInFlightOffset: Int64 { ranges.first?.offsets.lowerBound ?? nextOffset }
@@ -128,8 +128,8 @@ public struct InFlightRecords: Equatable, Sendable {
     }
 
     /// When the next lock or pause ends.
-    public func nextDeadline(after now: Int64) -> Int64? {
-        var next: Int64?
+    public func nextDeadline(after now: MonotonicTime) -> MonotonicTime? {
+        var next: MonotonicTime?
         for range in ranges {
             switch range.state {
             case .acquired(_, let end): next = min(next ?? end, end)
@@ -148,9 +148,9 @@ public struct InFlightRecords: Equatable, Sendable {
     /// - Throws: INVALID_REQUEST for a record that was never delivered; INVALID_RECORD_STATE for one that the member
     ///   does not hold, or that has to block a key and does not; THROTTLING_QUOTA_EXCEEDED for a redelivery that has
     ///   to be repeated later.
-    public mutating func acknowledge(_ runs: [AcknowledgementRun], by member: Name, now: Int64, rules: ShareRules)
-        throws(ShareError)
-    {
+    public mutating func acknowledge(
+        _ runs: [AcknowledgementRun], by member: Name, now: MonotonicTime, rules: ShareRules
+    ) throws(ShareError) {
         for run in runs {
             switch run.action {
             case .resolve(.redeliver): try checkRedelivery(of: run.offsets)
@@ -171,7 +171,7 @@ public struct InFlightRecords: Equatable, Sendable {
                 update(run.offsets) { _ in .archiving(.rejected) }
                 keepFailureReason(of: run)
             case .renew:
-                update(run.offsets) { _ in .acquired(by: member, until: now + rules.lockDuration) }
+                update(run.offsets) { _ in .acquired(by: member, until: now + .milliseconds(rules.lockDuration)) }
             case .resolve(.redeliver), .resolve(.unblock):
                 for offset in run.offsets.clamped(to: 0..<nextOffset) { redeliver(offset, now: now) }
             }
@@ -210,7 +210,7 @@ public struct InFlightRecords: Equatable, Sendable {
     }
 
     /// Ends the locks of a member whose session has ended.
-    public mutating func release(heldBy member: Name, now: Int64, rules: ShareRules) {
+    public mutating func release(heldBy member: Name, now: MonotonicTime, rules: ShareRules) {
         for range in ranges where range.holder == member {
             update(range.offsets) { Self.released($0, now: now, rules: rules) }
         }
@@ -218,7 +218,7 @@ public struct InFlightRecords: Equatable, Sendable {
 
     /// Releases the records whose locks have expired, and returns how many these are.
     @discardableResult
-    public mutating func expireLocks(now: Int64, rules: ShareRules) -> Int64 {
+    public mutating func expireLocks(now: MonotonicTime, rules: ShareRules) -> Int64 {
         var expired: Int64 = 0
         for range in ranges {
             guard case .acquired(_, let lockEnd) = range.state, lockEnd <= now else { continue }
@@ -267,7 +267,7 @@ public struct InFlightRecords: Equatable, Sendable {
     /// Makes a dead or finished record available as if it were new. Any other record is on its way already.
     ///
     /// A deferred record looks like a finished one here. The caller has left those out, by `pendingOffsets(in:)`.
-    private mutating func redeliver(_ offset: Int64, now: Int64) {
+    private mutating func redeliver(_ offset: Int64, now: MonotonicTime) {
         let offsets = offset..<offset + 1
         guard let range = ranges[indices(of: offsets)].first else {
             admit(offset, as: .available(from: now))
@@ -347,11 +347,11 @@ public struct InFlightRecords: Equatable, Sendable {
     }
 
     /// The state of records whose delivery has ended without an accept or a reject.
-    private static func released(_ range: InFlightRange, after delayMs: Int64? = nil, now: Int64, rules: ShareRules)
-        -> InFlightRange.State
-    {
+    private static func released(
+        _ range: InFlightRange, after delayMs: Int64? = nil, now: MonotonicTime, rules: ShareRules
+    ) -> InFlightRange.State {
         guard range.deliveries < rules.deliveryLimit else { return .archiving(.deliveryLimit) }
-        let pause = delayMs ?? rules.pause(afterDeliveries: range.deliveries).milliseconds
+        let pause = delayMs.map { Interval.milliseconds($0) } ?? rules.pause(afterDeliveries: range.deliveries)
         return .available(from: now + pause)
     }
 

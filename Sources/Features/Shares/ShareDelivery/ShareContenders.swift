@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 
 /// The members that fetch from one partition: how many records each may acquire, and which waiting fetches are woken.
 ///
@@ -7,7 +8,7 @@ import MartletBytes
 public struct ShareContenders<Fetch: Equatable> {
     private struct Member {
         let session: UInt64
-        var lastSeen: Int64
+        var lastSeen: MonotonicTime
     }
 
     private struct Waiter {
@@ -17,7 +18,7 @@ public struct ShareContenders<Fetch: Equatable> {
     }
 
     /// For so long after its last fetch a member keeps its part of the locks.
-    private static var memberTimeoutMs: Int64 { 5_000 }
+    private static var memberTimeout: Interval { .seconds(5) }
 
     private var members: [Name: Member] = [:]
     /// The oldest first. One that is woken keeps its position until it has records or ends.
@@ -29,7 +30,7 @@ public struct ShareContenders<Fetch: Equatable> {
     public var waitingFetches: [Fetch] { waiters.map(\.fetch) }
 
     /// Records that a member has fetched, and returns whether it is new.
-    public mutating func register(_ member: Name, session: UInt64, now: Int64) -> Bool {
+    public mutating func register(_ member: Name, session: UInt64, now: MonotonicTime) -> Bool {
         let previous = members.updateValue(Member(session: session, lastSeen: now), forKey: member)
         return previous == nil
     }
@@ -43,9 +44,9 @@ public struct ShareContenders<Fetch: Equatable> {
     public mutating func remove(_ member: Name) { members[member] = nil }
 
     /// Removes the members that have neither fetched nor waited for `memberTimeoutMs`.
-    public mutating func removeSilentMembers(now: Int64) {
+    public mutating func removeSilentMembers(now: MonotonicTime) {
         for waiter in waiters { members[waiter.member]?.lastSeen = now }
-        for (name, member) in members where now - member.lastSeen > Self.memberTimeoutMs { members[name] = nil }
+        for (name, member) in members where now - member.lastSeen > Self.memberTimeout { members[name] = nil }
     }
 
     /// Lets a fetch wait, or wait again after it was woken in vain.
@@ -61,7 +62,7 @@ public struct ShareContenders<Fetch: Equatable> {
 
     /// Begins an acquisition with the member's allowance. `end` is the offset below which records may be read.
     public func beginAcquisition(
-        by member: Name, demand: Acquisition.Demand, of records: InFlightRecords, below end: Int64, now: Int64,
+        by member: Name, demand: Acquisition.Demand, of records: InFlightRecords, below end: Int64, now: MonotonicTime,
         rules: ShareRules
     ) -> Acquisition {
         let heldByMember = records.count { $0.holder == member }
@@ -79,7 +80,8 @@ public struct ShareContenders<Fetch: Equatable> {
     }
 
     /// Returns the fetches that should try again, and marks them as woken: at most one for each available record.
-    public mutating func wake(for records: InFlightRecords, below end: Int64, now: Int64, rules: ShareRules) -> [Fetch]
+    public mutating func wake(for records: InFlightRecords, below end: Int64, now: MonotonicTime, rules: ShareRules)
+        -> [Fetch]
     {
         guard waiters.contains(where: { !$0.isWoken }) else { return [] }
         let freeLocks = rules.maximumLocks - records.acquiredCount

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletKafkaMessages
 import MartletKafkaProtocol
 
@@ -103,7 +104,7 @@ public struct ShareStateStorage<Waiter> {
     private struct Wait {
         let waiter: Waiter
         let sequence: Int64
-        let deadline: Int64
+        let deadline: MonotonicTime
     }
 
     private static var maximumWritesInFlight: Int { Threshold.shareStateWrites.isSmall ? 1 : 4 }
@@ -120,7 +121,7 @@ public struct ShareStateStorage<Waiter> {
     /// Whether the last claim failed because the group's id belongs to a group that is no share group.
     public private(set) var isGroupOfOtherKind = false
     /// When the last write was sent.
-    public private(set) var lastWriteTime: Int64 = 0
+    public private(set) var lastWriteTime = MonotonicTime.zero
 
     /// Whether the present attempt to claim creates the group if there is none.
     private var createsGroup = false
@@ -179,7 +180,7 @@ public struct ShareStateStorage<Waiter> {
 
     /// Loads the state with which the coordinator has responded, or backs off if there is no readable one.
     public mutating func claimEnded(
-        with value: SharePartitionValue?, error: ErrorCode, log: some LeaderLog, now: Int64, wall: Int64
+        with value: SharePartitionValue?, error: ErrorCode, log: some LeaderLog, now: MonotonicTime, wall: WallTime
     ) -> [Effect] {
         guard state == .claiming else { return [] }
         isGroupOfOtherKind = createsGroup && error == .groupIdNotFound
@@ -251,9 +252,9 @@ public struct ShareStateStorage<Waiter> {
     }
 
     /// Sends the records as they are now, with all changes since the write was requested.
-    public mutating func beginWrite(of records: InFlightRecords, log: some LeaderLog, now: Int64, wall: Int64)
-        -> [Effect]
-    {
+    public mutating func beginWrite(
+        of records: InFlightRecords, log: some LeaderLog, now: MonotonicTime, wall: WallTime
+    ) -> [Effect] {
         guard state == .claimed else { return [] }
         sentSequence += 1
         writesInFlight += 1
@@ -295,7 +296,7 @@ public struct ShareStateStorage<Waiter> {
     }
 
     /// Returns the stored form of the records, with this leader's token and the sequence of its last write.
-    public func snapshot(of records: InFlightRecords, log: some LeaderLog, now: Int64, wall: Int64)
+    public func snapshot(of records: InFlightRecords, log: some LeaderLog, now: MonotonicTime, wall: WallTime)
         -> SharePartitionValue
     {
         var value = claimedValue
@@ -325,17 +326,17 @@ public struct ShareStateStorage<Waiter> {
     // MARK: Waiting
 
     /// Completes the waiter once all writes that were requested so far are committed.
-    public mutating func waitUntilStored(_ waiter: Waiter, deadline: Int64) -> [Effect] {
+    public mutating func waitUntilStored(_ waiter: Waiter, deadline: MonotonicTime) -> [Effect] {
         add(Wait(waiter: waiter, sequence: requestedSequence, deadline: deadline))
     }
 
     /// Completes the waiter once the write of the last `checkClaim`, if there was any, is committed.
-    public mutating func waitUntilClaimIsChecked(_ waiter: Waiter, deadline: Int64) -> [Effect] {
+    public mutating func waitUntilClaimIsChecked(_ waiter: Waiter, deadline: MonotonicTime) -> [Effect] {
         add(Wait(waiter: waiter, sequence: claimCheckSequence, deadline: deadline))
     }
 
     /// Fails overdue waiters with COORDINATOR_NOT_AVAILABLE. Their changes stay, and may yet be stored.
-    public mutating func expireWaiters(now: Int64) -> [Effect] {
+    public mutating func expireWaiters(now: MonotonicTime) -> [Effect] {
         guard let oldest = waits.first, oldest.deadline <= now else { return [] }
         isFailing = true
         let overdue = removeWaiters { $0.deadline <= now }

@@ -24,7 +24,7 @@ struct DeletionCheck {
 
     /// Asks the leaders of some of the idle states where their logs start.
     mutating func runRound(over groups: [(key: Name, value: ShareStates)], environment: ShareEnvironment) {
-        let idleBefore = environment.loop.wallClockMs - Self.idleMs
+        let idleBefore = environment.loop.wallTime.timestamp - Self.idleMs
         let firstIndex = nextIndex
         var idleCount = 0
         for (group, states) in groups {

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletOTLPMetrics
 
 /// The newest values of one client instance, since its assignment has last changed.
@@ -17,13 +18,13 @@ package struct StoredInstance: Sendable {
     static let maximumBytes = 1 << 20
     private static let overheadBytes = 2_048
     /// For how long the last values stay after the client has stopped pushing.
-    private static let retentionMs: Int64 = 15 * 60_000
+    private static let retention = Interval.seconds(15 * 60)
 
     package let client: ClientInstance
     let subscriptionID: Int32
     private let intervalMs: Int64
-    /// When it has pushed last, in milliseconds since 1970.
-    package private(set) var reportedMs: Int64 = 0
+    /// When it has pushed last.
+    package private(set) var reportedAt = WallTime(timestamp: 0)
     /// Why the last push was refused; nil if it was not.
     package private(set) var refusal: PushRefusal?
     package private(set) var series: [SeriesKey: Series] = [:]
@@ -40,12 +41,12 @@ package struct StoredInstance: Sendable {
     var bytes: Int { Self.overheadBytes + seriesBytes }
 
     /// Whether the client still pushes: it has missed at most two pushes.
-    package func isCurrent(nowMs: Int64) -> Bool { nowMs - reportedMs <= 3 * intervalMs }
+    package func isCurrent(now: WallTime) -> Bool { now - reportedAt <= .milliseconds(3 * intervalMs) }
 
-    func isExpired(nowMs: Int64) -> Bool { !isCurrent(nowMs: nowMs) && nowMs - reportedMs > Self.retentionMs }
+    func isExpired(now: WallTime) -> Bool { !isCurrent(now: now) && now - reportedAt > Self.retention }
 
-    mutating func record(_ push: Result<PushedMetrics, PushRefusal>, nowMs: Int64) {
-        reportedMs = nowMs
+    mutating func record(_ push: Result<PushedMetrics, PushRefusal>, now: WallTime) {
+        reportedAt = now
         switch push {
         case .success(let metrics): merge(metrics)
         case .failure(let refusal): self.refusal = refusal

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletConfiguration
 import MartletRegularExpressions
 
@@ -29,8 +30,8 @@ package struct Subscriptions {
         /// When it ends, if it is a watch.
         let endMs: Int64?
 
-        func applies(to client: ClientInstance, nowMs: Int64) -> Bool {
-            if let endMs, endMs <= nowMs { return false }
+        func applies(to client: ClientInstance, now: WallTime) -> Bool {
+            if let endMs, endMs <= now.timestamp { return false }
             return patterns.allSatisfy { selector, pattern in pattern.matches(client.value(of: selector)) }
         }
     }
@@ -69,8 +70,8 @@ package struct Subscriptions {
     /// Combines the subscriptions that match a client: all their metrics, at the shortest of their intervals.
     ///
     /// - Parameter idleIntervalMs: the longest time after which a client without metrics asks again.
-    package func assignment(for client: ClientInstance, idleIntervalMs: Int64, nowMs: Int64) -> Assignment {
-        let matching = subscriptions.filter { $0.applies(to: client, nowMs: nowMs) }.map(\.settings)
+    package func assignment(for client: ClientInstance, idleIntervalMs: Int64, now: WallTime) -> Assignment {
+        let matching = subscriptions.filter { $0.applies(to: client, now: now) }.map(\.settings)
         let prefixes = Set(matching.flatMap(\.metrics))
         let intervalMs = matching.map(\.intervalMs).min() ?? idleIntervalMs
         if prefixes.isEmpty { return Assignment(prefixes: [], intervalMs: min(intervalMs, idleIntervalMs)) }

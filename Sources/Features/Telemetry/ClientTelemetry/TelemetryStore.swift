@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 
 /// The newest values of the client instances that push to this broker.
 package struct TelemetryStore {
@@ -22,16 +23,15 @@ package struct TelemetryStore {
 
     /// Stores the values of a push, or why it could not be read.
     ///
-    /// - Parameter nowMs: milliseconds since 1970.
     /// - Returns: the error for the client, if any.
     package mutating func record(
-        _ push: Result<PushedMetrics, PushRefusal>, of client: ClientInstance, assignment: Assignment, nowMs: Int64
+        _ push: Result<PushedMetrics, PushRefusal>, of client: ClientInstance, assignment: Assignment, now: WallTime
     ) -> PushRefusal? {
         let key = Key(id: client.id, principal: client.principal)
         var instance = StoredInstance(client: client, assignment: assignment)
         let previous = remove(key)
         if let previous, previous.subscriptionID == assignment.id { instance = previous }
-        instance.record(push, nowMs: nowMs)
+        instance.record(push, now: now)
         makeRoom(forBytes: instance.bytes)
         stored[key] = instance
         bytes += instance.bytes
@@ -39,15 +39,15 @@ package struct TelemetryStore {
     }
 
     /// Forgets the instances that have not pushed for long.
-    package mutating func expire(nowMs: Int64) {
-        let expired = stored.filter { $0.value.isExpired(nowMs: nowMs) }
+    package mutating func expire(now: WallTime) {
+        let expired = stored.filter { $0.value.isExpired(now: now) }
         for key in expired.keys { remove(key) }
     }
 
     private mutating func makeRoom(forBytes needed: Int) {
         func isFull() -> Bool { stored.count >= Self.maximumInstances || bytes + needed > Self.maximumBytes }
         guard isFull() else { return }
-        let oldestFirst = stored.map { (key: $0.key, timeMs: $0.value.reportedMs) }.sorted { $0.timeMs < $1.timeMs }
+        let oldestFirst = stored.map { (key: $0.key, time: $0.value.reportedAt) }.sorted { $0.time < $1.time }
         for (key, _) in oldestFirst where isFull() {
             remove(key)
             evictions += 1

@@ -21,7 +21,7 @@ final class TelemetryCollector {
     func record(_ push: Result<PushedMetrics, PushRefusal>, of client: ClientInstance, assignment: Assignment)
         -> ErrorCode
     {
-        let refusal = store.record(push, of: client, assignment: assignment, nowMs: loop.wallClockMs)
+        let refusal = store.record(push, of: client, assignment: assignment, now: loop.wallTime)
         if refusal == nil { acceptedPushes += 1 } else { refusedPushes += 1 }
         scheduleExpiry()
         return refusal?.code ?? .none
@@ -32,7 +32,7 @@ final class TelemetryCollector {
         isExpiryScheduled = true
         loop.schedule(after: Self.expiryInterval) { [self] in
             isExpiryScheduled = false
-            store.expire(nowMs: loop.wallClockMs)
+            store.expire(now: loop.wallTime)
             scheduleExpiry()
         }
     }
@@ -41,8 +41,8 @@ final class TelemetryCollector {
 
     /// - Parameter maximumClients: how many instances have their values written.
     func metrics(maximumClients: Int) -> MetricsSection {
-        let nowMs = loop.wallClockMs
-        let current = store.instances.filter { $0.isCurrent(nowMs: nowMs) }
+        let now = loop.wallTime
+        let current = store.instances.filter { $0.isCurrent(now: now) }
         return MetricsSection { [acceptedPushes, refusedPushes, evictions = store.evictions] writer in
             writer.begin("martlet_telemetry_instances", .gauge, "Client instances that push their metrics here.")
             writer.sample(current.count)

@@ -68,10 +68,10 @@ package final class TelemetryService: ShardService {
 
     /// Returns what a client has to push now, and notes on its connection when its next request is due.
     func assign(to client: ClientInstance, on session: ClientSession) -> Assignment {
-        let nowMs = loop.wallClockMs
+        let now = loop.wallTime
         let assignment = subscriptions.assignment(
-            for: client, idleIntervalMs: view.liveSettings[.telemetryIdleIntervalMs], nowMs: nowMs)
-        session.telemetryDueMs = nowMs + assignment.intervalMs
+            for: client, idleIntervalMs: view.liveSettings[.telemetryIdleIntervalMs], now: now)
+        session.telemetryDueMs = now.timestamp + assignment.intervalMs
         return assignment
     }
 

@@ -42,7 +42,7 @@ final class WatchCleaner {
     }
 
     private func removeEndedWatches(completion: @escaping () -> Void) {
-        let ended = watches.filter { $0.endMs <= loop.wallClockMs }
+        let ended = watches.filter { $0.endMs <= loop.wallTime.timestamp }
         let isController = !view.image.isShared || view.image.controllerID == view.nodeID
         guard isController, !ended.isEmpty else { return completion() }
         let request = IncrementalAlterConfigsRequest(resources: ended.map(\.removal))

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletCoordination
 import MartletKafkaProtocol
 
@@ -19,14 +20,14 @@ enum Verdict {
 /// The requests for a transactional id that exists, with the responses of Kafka 4.3.
 extension Transaction {
     /// The same transaction, aborted by the coordinator. The higher epoch fences a producer of either version.
-    func fenced(at now: Int64) -> Transaction {
+    func fenced(at now: WallTime) -> Transaction {
         var aborted = self
         aborted.prepare(isCommit: false, .two, at: now)
         return aborted
     }
 
     func initialize(
-        expected: ProducerIDAndEpoch?, timeoutMs: Int32, _ client: TransactionClient, unusedID: Int64?, at now: Int64
+        expected: ProducerIDAndEpoch?, timeoutMs: Int32, _ client: TransactionClient, unusedID: Int64?, at now: WallTime
     ) -> Verdict {
         if state.isPrepared { return .wait }
         if let expected, expected != producer {
@@ -54,7 +55,7 @@ extension Transaction {
         return .accept(next)
     }
 
-    func add(_ added: PartitionSet, by sender: ProducerIDAndEpoch, at now: Int64) -> Verdict {
+    func add(_ added: PartitionSet, by sender: ProducerIDAndEpoch, at now: WallTime) -> Verdict {
         if state.isPrepared, sender == nextProducer { return .wait }
         if let error = check(sender) { return .refuse(error) }
         if state.isPrepared { return .wait }
@@ -77,7 +78,7 @@ extension Transaction {
     }
 
     func end(
-        isCommit: Bool, by sender: ProducerIDAndEpoch, _ version: TransactionVersion, unusedID: Int64?, at now: Int64
+        isCommit: Bool, by sender: ProducerIDAndEpoch, _ version: TransactionVersion, unusedID: Int64?, at now: WallTime
     ) -> Verdict {
         let isDecided = state != .empty && state != .ongoing
         let isRetry = version == .two ? self.version == .two && follows(sender) : sender == producer

@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 public import MartletCoordination
 
 /// The states that are stored, with their numbers in Kafka's records.
@@ -89,15 +90,15 @@ public struct Transaction: Sendable, Equatable {
         return earlier.id == producer.id && earlier.epoch == producer.epoch - 1
     }
 
-    mutating func add(_ added: PartitionSet, at now: Int64) {
+    mutating func add(_ added: PartitionSet, at now: WallTime) {
         precondition(!state.isPrepared, "a prepared transaction has all its partitions")
-        if state != .ongoing { (state, startTime) = (.ongoing, now) }
+        if state != .ongoing { (state, startTime) = (.ongoing, now.timestamp) }
         partitions = partitions.union(added)
     }
 
-    mutating func prepare(isCommit: Bool, _ version: TransactionVersion, at now: Int64) {
+    mutating func prepare(isCommit: Bool, _ version: TransactionVersion, at now: WallTime) {
         precondition(!state.isPrepared, "an outcome is decided once")
-        if state != .ongoing { startTime = now }
+        if state != .ongoing { startTime = now.timestamp }
         state = isCommit ? .prepareCommit : .prepareAbort
         self.version = version
         guard version == .two, !PlantedBug.epochNotRaised.isOn else { return }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCoordination
 public import MartletKafkaMessages
 
@@ -21,13 +22,11 @@ public struct TransactionFilter: Sendable {
     public var unknownStates: [String] { states.subtracting(TransactionFilter.stateNames).sorted() }
 
     /// The rows that pass all filters but the pattern.
-    ///
-    /// - Parameter now: milliseconds since 1970.
-    public func rows(of table: TransactionTable, at now: Int64) -> [ListTransactionsResponse.TransactionState] {
+    public func rows(of table: TransactionTable, at now: WallTime) -> [ListTransactionsResponse.TransactionState] {
         table.compactMap { id, transaction in
             guard states.isEmpty || states.contains(transaction.state.name),
                 producerIDs.isEmpty || producerIDs.contains(transaction.producer.id),
-                duration < 0 || now - transaction.startTime >= duration
+                duration < 0 || now.timestamp - transaction.startTime >= duration
             else { return nil }
             var row = ListTransactionsResponse.TransactionState()
             row.transactionalId = id.text

@@ -1,5 +1,6 @@
 import MartletBugInjection
 public import MartletBytes
+import MartletClocks
 public import MartletCoordination
 import MartletKafkaProtocol
 
@@ -70,7 +71,7 @@ public struct TransactionMachine: CoordinatorMachine {
         }
     }
 
-    private func judge(_ command: TransactionCommand, at now: Int64) -> Verdict {
+    private func judge(_ command: TransactionCommand, at now: WallTime) -> Verdict {
         if let error = command.refusal(by: rules) { return .refuse(error) }
         let unusedID = command.unusedProducerID
         if case .add(let partitions, _) = command.action {
@@ -112,7 +113,7 @@ public struct TransactionMachine: CoordinatorMachine {
     /// 3. The producer is still running, and commits.
     ///
     /// - Returns: nil if the command is decided as for any other producer.
-    private func judgeAfterRestore(_ command: TransactionCommand, known: Transaction, at now: Int64) -> Verdict? {
+    private func judgeAfterRestore(_ command: TransactionCommand, known: Transaction, at now: WallTime) -> Verdict? {
         switch command.action {
         case .add, .verify, .end, .initialize(.some, _, _):
             return .refuse(.producerFenced)
@@ -149,7 +150,7 @@ public struct TransactionMachine: CoordinatorMachine {
     /// Only the first moments after the decision are waited for, since a request keeps its connection busy, and that
     /// may be another broker's.
     private mutating func wait(_ command: TransactionCommand, _ token: ReplyToken, _ effects: inout Effects<Self>) {
-        let age = effects.now.wall - (transactions[command.id]?.updateTime ?? 0)
+        let age = effects.now.wall.timestamp - (transactions[command.id]?.updateTime ?? 0)
         guard (0..<TransactionRules.markerWait).contains(age),
             waiting[command.id]?.count ?? 0 < TransactionMachine.maximumWaiting
         else { return effects.reply(token, .refused(.concurrentTransactions)) }
@@ -183,7 +184,7 @@ public struct TransactionMachine: CoordinatorMachine {
     }
 
     private mutating func write(_ id: Name, _ transaction: consuming Transaction?, _ effects: inout Effects<Self>) {
-        transaction?.updateTime = effects.now.wall
+        transaction?.updateTime = effects.now.wall.timestamp
         let record = TransactionRecord(id: id, transaction: transaction)
         effects.write(record)
         apply(record, in: effects.version)
@@ -206,7 +207,7 @@ public struct TransactionMachine: CoordinatorMachine {
         case .completion(let id): complete(id, &effects)
         case .idExpiry:
             effects.schedule(.idExpiry, after: rules.idExpiryInterval)
-            let limit = effects.now.wall - rules.idExpiration
+            let limit = effects.now.wall.timestamp - rules.idExpiration
             for id in transactions.filter({ !$1.state.isOpen && $1.updateTime <= limit }).map(\.key).sorted() {
                 effects.separate()
                 write(id, nil, &effects)
@@ -221,9 +222,9 @@ public struct TransactionMachine: CoordinatorMachine {
     }
 
     /// Milliseconds until an ongoing transaction times out; never more than its timeout, whatever the clocks say.
-    private func timeLeft(_ transaction: Transaction, at now: Int64) -> Int64 {
+    private func timeLeft(_ transaction: Transaction, at now: WallTime) -> Int64 {
         guard !isFromBeforeRestore(transaction) else { return 0 }
-        return Int64(transaction.timeoutMs) - max(now - transaction.startTime, 0)
+        return Int64(transaction.timeoutMs) - now.ageMs(of: transaction.startTime)
     }
 
     // MARK: Hard state

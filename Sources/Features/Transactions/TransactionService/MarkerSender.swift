@@ -53,7 +53,7 @@ final class MarkerSender {
     private let topics: TopicTable
     private let writer: PartitionWriter
     private let log = Logger(label: "transaction")
-    private var warnings = LogLimiter(interval: 10_000)
+    private var warnings = LogLimiter(interval: .seconds(10))
 
     init(view: ClusterView, markers: MarkerWriter, topics: TopicTable, writer: PartitionWriter) {
         self.markers = markers
@@ -161,7 +161,7 @@ final class MarkerSender {
     }
 
     private func warn(_ message: String, about delivery: Delivery, partition: TopicPartition, error: ErrorCode) {
-        guard let suppressed = warnings.admit(at: writer.loop.nowMs) else { return }
+        guard let suppressed = warnings.admit(at: writer.loop.now) else { return }
         log.warning(
             message,
             metadata: [

@@ -141,7 +141,7 @@ final class MarkerWriter {
         if hosted.id.topic == CoordinatorTopic.groups.name {
             appendThroughGroupCoordinator(order.marker, to: hosted, completion: completion)
         } else {
-            let batch = order.marker.batch(at: writer.loop.wallClockMs)
+            let batch = order.marker.batch(at: writer.loop.wallTime.timestamp)
             writer.commit(batch, to: hosted, completion: completion)
         }
     }

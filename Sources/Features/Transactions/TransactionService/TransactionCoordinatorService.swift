@@ -25,7 +25,7 @@ package final class TransactionCoordinatorService: ShardService {
     /// Covers the connections of all shards: a shard announces each new one to the others before it responds on it.
     private var fence = ConnectionFence()
     private var staleRequests = 0
-    private var warnings = LogLimiter(interval: 10_000)
+    private var warnings = LogLimiter(interval: .seconds(10))
 
     package init(shard: ShardContext, shared _: Void, peers: Peers<TransactionCoordinatorService>) {
         let partitions = shard.partitions
@@ -124,7 +124,7 @@ package final class TransactionCoordinatorService: ShardService {
 
     private func reportStaleRequest(_ producer: ProducerIDAndEpoch, on session: ClientSession) {
         staleRequests += 1
-        guard let suppressed = warnings.admit(at: loop.nowMs) else { return }
+        guard let suppressed = warnings.admit(at: loop.now) else { return }
         Logger(label: "transaction").info(
             "refused a request on a connection that its producer has replaced",
             metadata: [
@@ -140,7 +140,7 @@ package final class TransactionCoordinatorService: ShardService {
 
     private func report() -> TransactionsReport {
         var report = TransactionsReport(counts: host.counts, staleRequests: staleRequests)
-        report.add(host.coordinators.running.values.compactMap(\.machine?.transactions), at: loop.expiryClockMs)
+        report.add(host.coordinators.running.values.compactMap(\.machine?.transactions), at: loop.expiryTime)
         report.add(watch.measure(), maximumTimeout: host.rules.maximumTimeout)
         return report
     }

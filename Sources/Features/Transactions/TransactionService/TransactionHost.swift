@@ -21,7 +21,7 @@ final class TransactionHost {
     private let controllerChannel: ControllerChannel
     private let peers: Peers<TransactionHost>
     private let log = Logger(label: "transaction")
-    private var refusals = LogLimiter(interval: 10_000)
+    private var refusals = LogLimiter(interval: .seconds(10))
     private lazy var loads = CoordinatorLoadLog(on: loop) { [log] partitions, ids, duration in
         log.info(
             "loaded transaction coordinators",
@@ -91,7 +91,7 @@ final class TransactionHost {
                     "new_client": "\(other.id)", "new_host": "\(other.host)", "partitions": "\(transaction.partitions)",
                 ])
         case .full(let id):
-            guard let suppressed = refusals.admit(at: loop.nowMs) else { return }
+            guard let suppressed = refusals.admit(at: loop.now) else { return }
             log.error(
                 "refused a request: the memory for transactional ids is used up",
                 metadata: [
@@ -148,6 +148,6 @@ final class TransactionHost {
 
     private func listHere(_ filter: TransactionFilter) -> [ListTransactionsResponse.TransactionState]? {
         guard let machines = coordinators.machines else { return nil }
-        return machines.flatMap { filter.rows(of: $0.transactions, at: loop.expiryClockMs) }
+        return machines.flatMap { filter.rows(of: $0.transactions, at: loop.expiryTime) }
     }
 }

@@ -44,11 +44,11 @@ package final class AuditLogger {
         case .changed, .flood: preconditionFailure("only logins and refusals are counted")
         }
         if tally.lines.isEmpty { peers.send(0) { $0.collectSoon() } }
-        tally.add(AuditLine(event: event, client: client, time: loop.wallClockMs))
+        tally.add(AuditLine(event: event, client: client, time: loop.wallTime.timestamp))
     }
 
     package func write(_ changes: [AuditEvent], by client: AuditedClient) {
-        let lines = changes.map { AuditLine(event: $0, client: client, time: loop.wallClockMs) }
+        let lines = changes.map { AuditLine(event: $0, client: client, time: loop.wallTime.timestamp) }
         if !lines.isEmpty { peers.send(0) { $0.write(lines) } }
     }
 

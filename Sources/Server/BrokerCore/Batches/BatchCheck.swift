@@ -26,8 +26,8 @@ package struct BatchCheck: Sendable {
     let preparer: BatchPreparer?
     /// The version of the produce request.
     let version: Int16
-    /// The broker's clock, in milliseconds since 1970.
-    let now: Int64
+    /// The broker's clock.
+    let now: WallTime
 
     /// Runs on a shard. Returns nil if the check is too expensive for that, or is not done by the deadline.
     func runIfCheap(

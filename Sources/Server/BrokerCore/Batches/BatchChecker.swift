@@ -48,7 +48,7 @@ package final class BatchChecker {
         guard preparer != nil || validation != nil else { return nil }
         return BatchCheck(
             slot: batch.slot, topicID: batch.topic.id, validation: validation, preparer: preparer, version: version,
-            now: loop.wallClockMs)
+            now: loop.wallTime)
     }
 
     private func preparer(for batch: PendingProduce.Batch) -> BatchPreparer? {

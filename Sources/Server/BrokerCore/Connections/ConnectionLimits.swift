@@ -80,10 +80,9 @@ struct ConnectionLimits {
     /// Counts a connection against its address's quota, or returns the refusal if it would exceed that.
     private mutating func chargeQuota(of peer: SocketAddress, now: MonotonicTime) -> Refusal? {
         guard quotas.limitsConnections, let limit = quotas.connectionRate(of: peer.hostText) else { return nil }
-        let ms = now.nanoseconds / 1_000_000
-        let pause = rates.record(1, of: peer.hostText, limit: limit, now: ms)
+        let pause = rates.record(1, of: peer.hostText, limit: limit, now: now)
         guard pause > 0 else { return nil }
-        _ = rates.record(-1, of: peer.hostText, limit: limit, now: ms)
+        _ = rates.record(-1, of: peer.hostText, limit: limit, now: now)
         return .quota(delay: .milliseconds(min(pause, rates.window.sampleMs)))
     }
 

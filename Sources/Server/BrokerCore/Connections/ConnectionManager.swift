@@ -52,10 +52,10 @@ package final class ConnectionManager {
             window: QuotaWindow(configuration.quotas.clients))
         environment.closeObservers.append { [unowned self] in closed($0) }
         environment.warn = { client in
-            peers.send(0) { first in first.unsupportedClients.warn(of: client, at: first.environment.loop.nowMs) }
+            peers.send(0) { first in first.unsupportedClients.warn(of: client, at: first.environment.loop.now) }
         }
         environment.loop.repeat(every: .milliseconds(200)) { [unowned self] in
-            unsupportedClients.logOmittedCount(at: environment.loop.nowMs)
+            unsupportedClients.logOmittedCount(at: environment.loop.now)
         }
     }
 
@@ -175,7 +175,7 @@ package final class ConnectionManager {
             return ClientSession(
                 environment, server: authenticator ?? server, connection: connection, identity: identity)
         }
-        session.usage.activity.connectedMs = environment.loop.wallClockMs
+        session.usage.activity.connectedAt = environment.loop.wallTime
         if let user = listener.user { session.identity.access.impersonate(user, at: connection.peer) }
         handshakes.opened(session)
         guard let authenticator else { return session }

@@ -1,9 +1,6 @@
 import MartletRuntime
 
 extension EventLoop {
-    /// The monotonic clock, in milliseconds.
-    package var nowMs: Int64 { now.nanoseconds / 1_000_000 }
-
     /// Runs `action` within about a millisecond, but never in this tick, so that other clients are served first.
     /// `perform` would not do: what it is given during the input of a tick still runs in that tick.
     package func scheduleInLaterTick(_ action: @escaping () -> Void) { schedule(after: .nanoseconds(1), action) }

@@ -49,8 +49,8 @@ package enum ControlMessage: Sendable {
 
 /// A shard, as the control plane talks with it about the cluster.
 package struct ShardContacts: Sendable {
-    /// Replies with when each follower has fetched last, in milliseconds of the monotonic clock.
-    package let followers: @Sendable (_ reply: @escaping @Sendable ([NodeID: Int64]) -> Void) -> Void
+    /// Replies with when each follower has fetched last.
+    package let followers: @Sendable (_ reply: @escaping @Sendable ([NodeID: MonotonicTime]) -> Void) -> Void
     /// Sets the followers that have recently contacted this broker, while etcd is unreachable; nil once etcd responds
     /// again.
     package let setReachable: @Sendable (Set<NodeID>?) -> Void
@@ -62,7 +62,7 @@ package struct ShardContacts: Sendable {
     package let metadataWasCopied: @Sendable (RemoteImage) -> Void
 
     package init(
-        followers: @escaping @Sendable (_ reply: @escaping @Sendable ([NodeID: Int64]) -> Void) -> Void,
+        followers: @escaping @Sendable (_ reply: @escaping @Sendable ([NodeID: MonotonicTime]) -> Void) -> Void,
         setReachable: @escaping @Sendable (Set<NodeID>?) -> Void, doubt: @escaping @Sendable (Set<NodeID>) -> Void,
         admit: @escaping @Sendable (Bool) -> Void, metadataWasCopied: @escaping @Sendable (RemoteImage) -> Void
     ) {

@@ -113,7 +113,7 @@ package final class ControllerChannel {
     /// Logs why a topic was not created on demand, where no response has room for the reason.
     package func warnOfFailedCreation(of topic: String, reason: String?) {
         log.warning(
-            "a topic could not be created on demand", at: loop.nowMs,
+            "a topic could not be created on demand", at: loop.now,
             metadata: ["topic": "\(topic)", "reason": "\(reason ?? "unknown")"])
     }
 
@@ -123,7 +123,7 @@ package final class ControllerChannel {
         guard !failed.isEmpty else { return }
         let first = failed.sorted { $0.key < $1.key }.prefix(3).map { "\($0.key) (\($0.value))" }
         log.warning(
-            "topics could not be created on demand", at: loop.nowMs,
+            "topics could not be created on demand", at: loop.now,
             metadata: ["count": .init(failed.count), "first": "\(first.joined(separator: ", "))"])
     }
 

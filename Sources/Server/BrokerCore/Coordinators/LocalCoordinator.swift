@@ -50,10 +50,10 @@ import MartletRuntime
     /// Commands without a response that arrived while the state was loading, such as changes of the metadata.
     private var deferredCommands: [Machine.Command] = []
     /// Failed writes are logged at most every ten seconds.
-    private var failures = LogLimiter(interval: 10_000)
+    private var failures = LogLimiter(interval: .seconds(10))
     /// Runs once: with the state machine when it is loaded, or with nil if the coordinator ended before that.
     private let loadEnded: (Machine?) -> Void
-    private var alarm: (deadline: Int64, token: DeadlineToken)?
+    private var alarm: (deadline: MonotonicTime, token: DeadlineToken)?
 
     init(
         _ machine: Machine, partition hosted: HostedPartition, writer: PartitionWriter,
@@ -82,7 +82,7 @@ import MartletRuntime
     package var machine: Machine? { phase == .running ? coordinator.machine : nil }
 
     @usableFromInline var now: CoordinatorTime {
-        CoordinatorTime(clock: writer.loop.nowMs, wall: writer.loop.expiryClockMs)
+        CoordinatorTime(clock: writer.loop.now, wall: writer.loop.expiryTime)
     }
 
     // MARK: Commands
@@ -135,16 +135,14 @@ import MartletRuntime
         writer.beforeWrites(appendDecisions)
     }
 
-    /// Wakes the machine no later than `deadline`, in milliseconds of the monotonic clock. An earlier timer is kept,
+    /// Wakes the machine no later than `deadline`. An earlier timer is kept,
     /// and sets the next one when it fires. So a heartbeat that postpones a deadline costs no new timer.
-    @usableFromInline func setAlarm(_ deadline: Int64) {
+    @usableFromInline func setAlarm(_ deadline: MonotonicTime) {
         if let alarm {
             guard deadline < alarm.deadline else { return }
             writer.loop.cancel(alarm.token)
         }
-        let (nanoseconds, overflow) = deadline.multipliedReportingOverflow(by: 1_000_000)
-        let moment = MonotonicTime(nanoseconds: overflow ? .max : nanoseconds)
-        let token = writer.loop.schedule(at: moment) { [weak self] in self?.wake() }
+        let token = writer.loop.schedule(at: deadline) { [weak self] in self?.wake() }
         alarm = (deadline, token)
     }
 
@@ -177,7 +175,7 @@ import MartletRuntime
         while phase == .running, coordinator.hasRecords {
             let decided = coordinator.takeRecords(upTo: size)
             let version = decided.version
-            guard let batch = decided.batch(at: writer.loop.wallClockMs) else {
+            guard let batch = decided.batch(at: writer.loop.wallTime.timestamp) else {
                 fail(version)
                 return
             }

@@ -33,8 +33,8 @@ package final class FetchManager {
     /// `fetch.max.bytes`.
     let maximumFetchBytes: Int
     var queue: FetchQueue
-    /// When other brokers have fetched last, in milliseconds of the monotonic clock.
-    package var followers: [NodeID: Int64] = [:]
+    /// When other brokers have fetched last.
+    package var followers: [NodeID: MonotonicTime] = [:]
 
     init(loop: EventLoop, host: PartitionHost, relays: PartitionRelays, settings: BrokerConfiguration.Network) {
         queue = FetchQueue(partitionsInTick: settings.fetchedPartitionsInTick)
@@ -48,7 +48,7 @@ package final class FetchManager {
     }
 
     /// Returns an empty context for a request without a session. `FetchOperation` puts it back at its end.
-    func takeSessionlessContext(now: Int64) -> FetchContext {
+    func takeSessionlessContext(now: WallTime) -> FetchContext {
         spare.context.take() ?? FetchContext(id: 0, usesTopicIDs: false, isPrivileged: false, now: now)
     }
 

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
@@ -21,14 +22,14 @@ struct FetchSessionCache {
     /// The approximate memory of all sessions.
     private(set) var memoryBytes = 0
     private let capacity: Int
-    private let evictableAfterMs: Int64
+    private let evictableAfter: Interval
     private let shard: Int32
     private let shardCount: Int32
 
     /// A session ID modulo the number of shards is the shard's index, so that two shards never choose the same ID.
-    init(capacity: Int, shard: Int, shardCount: Int, evictableAfterMs: Int64 = 120_000) {
+    init(capacity: Int, shard: Int, shardCount: Int, evictableAfter: Interval = .seconds(120)) {
         self.capacity = capacity
-        self.evictableAfterMs = evictableAfterMs
+        self.evictableAfter = evictableAfter
         self.shard = Int32(shard)
         self.shardCount = Int32(shardCount)
     }
@@ -56,7 +57,7 @@ struct FetchSessionCache {
     }
 
     /// Finds what a request's session ID and epoch stand for, and advances or closes the session that they name.
-    mutating func resolve(sessionID: Int32, epoch: Int32, usesTopicIDs: Bool, now: Int64) -> Resolution {
+    mutating func resolve(sessionID: Int32, epoch: Int32, usesTopicIDs: Bool, now: WallTime) -> Resolution {
         let initialEpoch: Int32 = 0
         let finalEpoch: Int32 = -1
         if epoch == initialEpoch || epoch == finalEpoch {
@@ -91,7 +92,7 @@ struct FetchSessionCache {
 
     /// Opens a session for these partitions. Returns nil if the cache is full of sessions that are in use.
     mutating func open(
-        for targets: [FetchTarget] = [], usesTopicIDs: Bool, isPrivileged: Bool, now: Int64,
+        for targets: [FetchTarget] = [], usesTopicIDs: Bool, isPrivileged: Bool, now: WallTime,
         using generator: inout some RandomNumberGenerator
     ) -> FetchContext? {
         guard capacity > 0 else { return nil }
@@ -111,11 +112,11 @@ struct FetchSessionCache {
         return session
     }
 
-    private func sessionToEvict(forFollower: Bool, now: Int64) -> FetchContext? {
+    private func sessionToEvict(forFollower: Bool, now: WallTime) -> FetchContext? {
         func isOlder(_ session: FetchContext, than other: FetchContext) -> Bool {
             (session.lastUsed, session.id) < (other.lastUsed, other.id)
         }
-        if let oldest = sessions.values.min(by: isOlder), now - oldest.lastUsed > evictableAfterMs { return oldest }
+        if let oldest = sessions.values.min(by: isOlder), now - oldest.lastUsed > evictableAfter { return oldest }
         guard forFollower else { return nil }
         return sessions.values.lazy.filter { !$0.isPrivileged }.min(by: isOlder)
     }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletConfiguration
 import MartletCryptography
@@ -15,7 +16,7 @@ struct LoginAuthority: SaslAuthority, Sendable {
     let signingKeys: JSONWebKeySet
     /// Those of all listeners. `realm` says which one applies.
     let kerberosAuthorities: [KerberosAuthority]
-    let nowMs: Int64
+    let now: WallTime
 
     func salting(for claim: ScramClaim) -> ScramSalting {
         guard claim.isDelegationToken else { return credential(for: claim).salting }
@@ -41,7 +42,7 @@ struct LoginAuthority: SaslAuthority, Sendable {
         guard let tokenKey, let token = accounts.tokens[Name(claim.name)], token.hmac(secretKey: tokenKey) != nil else {
             throw SaslError("unknown delegation token")
         }
-        guard !token.hasExpired(at: nowMs) else { throw SaslError("the delegation token has expired") }
+        guard !token.hasExpired(at: now) else { throw SaslError("the delegation token has expired") }
         return SaslIdentity(user: token.owner.name.text, expiryMs: token.expiryMs, isByDelegationToken: true)
     }
 
@@ -60,7 +61,7 @@ struct LoginAuthority: SaslAuthority, Sendable {
 
     func identity(bearerToken: String) throws(SaslError) -> SaslIdentity {
         guard let provider = realm.provider else { throw SaslError("no OAuth provider is configured") }
-        return try provider.rules.identity(token: bearerToken, keys: signingKeys, nowMs: nowMs)
+        return try provider.rules.identity(token: bearerToken, keys: signingKeys, now: now)
     }
 
     func accept(kerberosToken: [UInt8]) throws(SaslError) -> AcceptedTicket {

@@ -7,8 +7,8 @@ extension EventLoop {
         let log = Logger(label: "broker")
         var hasJumped = false
         self.repeat(every: .seconds(1)) { [unowned self] in
-            let jump = clockJumpMs
-            let isOff = jump != 0
+            let jump = clockJump
+            let isOff = jump != .zero
             guard isOff != hasJumped else { return }
             hasJumped = isOff
             guard hasJumped else {
@@ -16,11 +16,11 @@ extension EventLoop {
                 return
             }
             log.warning(
-                jump > 0
+                jump > .zero
                     ? "the clock has jumped forward: nothing expires sooner for it, "
                         + "until a day has passed or the broker restarts"
                     : "the clock has jumped back: records may be refused for timestamps that seem to lie in the future",
-                metadata: ["seconds": .init(jump / 1_000)])
+                metadata: ["seconds": .init(jump.milliseconds / 1_000)])
         }
     }
 }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletKafkaMessages
 import MartletPartitions
 
@@ -23,14 +24,14 @@ struct TrafficSampler {
     func rates(of topic: UUID) -> Rates { topics[topic]?.rates ?? Rates() }
 
     /// The steps that are over.
-    func history(nowMs: Int64) -> [DescribeUsageResponse.RateSample] {
-        let finished = steps.filter { $0.startMs + Self.stepMs < nowMs }
+    func history(now: WallTime) -> [DescribeUsageResponse.RateSample] {
+        let finished = steps.filter { $0.startMs + Self.stepMs < now.timestamp }
         return finished.map { .init(timeMs: $0.startMs, rates: $0.amounts.times(1 / $0.seconds)) }
     }
 
     /// Computes the rates from what the counters have gained in the `seconds` since the last sample.
-    mutating func sample(_ counters: some Sequence<(UUID, TopicCounts)>, after seconds: Double, nowMs: Int64) {
-        let startMs = nowMs - nowMs % Self.stepMs
+    mutating func sample(_ counters: some Sequence<(UUID, TopicCounts)>, after seconds: Double, now: WallTime) {
+        let startMs = now.timestamp - now.timestamp % Self.stepMs
         // Steps lie in the future if the clock was set back.
         steps.removeAll { $0.startMs < startMs - Self.reachMs || $0.startMs > startMs }
         if steps.last?.startMs != startMs { steps.append(Step(startMs: startMs)) }

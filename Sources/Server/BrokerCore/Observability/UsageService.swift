@@ -55,11 +55,11 @@ package final class UsageService: ShardService {
         let seconds = Double((loop.now - lastSample).nanoseconds) / 1e9
         lastSample = loop.now
         traffic.sample(
-            shard.topics.entries.lazy.map { ($0.id, $0.metrics.counts) }, after: seconds, nowMs: loop.wallClockMs)
-        let nowMs = loop.wallClockMs
+            shard.topics.entries.lazy.map { ($0.id, $0.metrics.counts) }, after: seconds, now: loop.wallTime)
+        let now = loop.wallTime
         for session in sessions {
             session.usage.activity.sample(after: seconds)
-            session.counters.advance(toMs: nowMs)
+            session.counters.advance(to: now)
         }
     }
 
@@ -73,7 +73,7 @@ package final class UsageService: ShardService {
         }
         if request.includeRefusedWrites { report.refusedWrites = refusedWrites.describeEntries(of: owner) }
         guard request.includeBroker else { return report }
-        report.history = traffic.history(nowMs: shard.loop.wallClockMs)
+        report.history = traffic.history(now: shard.loop.wallTime)
         report.directoryBytes = shard.view.context.directories.map { _ in 0 }
         shard.topics.forEachHosted { report.directoryBytes[$0.directory.rawValue] += $0.log.size }
         return report
@@ -85,7 +85,7 @@ package final class UsageService: ShardService {
         let image = shard.view.image
         let isBackedUp = image.isBackedUp(id)
         if isBackedUp, let time = image.remote.store?.completePointTime {
-            topic.restorePointAgeMs = max(shard.loop.wallClockMs - time, 0)
+            topic.restorePointAgeMs = shard.loop.wallTime.ageMs(of: time)
         }
         for index in routes.indices {
             guard let hosted = routes[index].hosted else { continue }
@@ -113,10 +113,10 @@ package final class UsageService: ShardService {
         var client = DescribeUsageResponse.ConnectedClient(
             clientId: activity.clientID, software: session.usage.software?.clippedForAudit,
             principal: access.login.principal.description.clippedForAudit, host: access.host, port: access.peer.port,
-            listener: access.listener, connectedMs: activity.connectedMs, requests: activity.requests,
+            listener: access.listener, connectedMs: activity.connectedAt.timestamp, requests: activity.requests,
             bytesIn: bytesIn, bytesOut: bytesOut, rates: activity.rates, writes: activity.writes.names.sorted(),
             reads: activity.reads.names.sorted(), telemetryDueMs: session.telemetryDueMs ?? -1)
-        session.counters.report(in: &client, nowMs: shard.loop.wallClockMs)
+        session.counters.report(in: &client, now: shard.loop.wallTime)
         return client
     }
 }

@@ -40,7 +40,7 @@ package final class ShardQuotas {
 
     // MARK: Counting
 
-    private var now: Int64 { loop.nowMs }
+    private var now: MonotonicTime { loop.now }
 
     /// Counts what a client used. Returns the milliseconds for which it has to pause.
     package func record(_ amount: Double, of quota: ClientQuota) -> Int64 {

@@ -30,7 +30,7 @@ final class RefusedWriteMonitor {
     func record(_ write: RefusedWrite, of client: RefusedWriteTable.Client) {
         if table.isEmpty { scheduleMaintenance() }
         totalCount += 1
-        table.add(write, of: client, at: loop.nowMs)
+        table.add(write, of: client, at: loop.now)
     }
 
     func record(_ write: RefusedWrite, ofClosedSession number: UInt64) {
@@ -46,7 +46,7 @@ final class RefusedWriteMonitor {
     private func scheduleMaintenance() {
         loop.schedule(after: .seconds(1)) { [self] in
             logDueEntries()
-            table.expire(at: loop.nowMs)
+            table.expire(at: loop.now)
             if !table.isEmpty { scheduleMaintenance() }
         }
     }
@@ -54,7 +54,7 @@ final class RefusedWriteMonitor {
     // MARK: Reporting
 
     func logDueEntries() {
-        let lines = table.takeLines(at: loop.nowMs)
+        let lines = table.takeLines(at: loop.now)
         for entry in lines {
             let row = describe(entry)
             log.warning(
@@ -76,7 +76,7 @@ final class RefusedWriteMonitor {
         DescribeUsageResponse.RefusedWrites(
             clientId: entry.client.id, principal: entry.client.origin.principal.description.clippedForAudit,
             host: entry.client.origin.host, topic: entry.last.topic, lastError: entry.last.error.rawValue,
-            reason: entry.last.reason, count: entry.count, ageMs: loop.nowMs - entry.lastRefusedAt)
+            reason: entry.last.reason, count: entry.count, ageMs: (loop.now - entry.lastRefusedAt).milliseconds)
     }
 
     func metrics(topics: TopicTable) -> RefusedWriteMetrics {
@@ -86,7 +86,7 @@ final class RefusedWriteMonitor {
             var label = BrokerReport.others
             if let name = entry.last.topic, topics[name]?.metrics.hasOwnSeries == true { label = name }
             let series = RefusedWriteMetrics.Series(topic: label, error: entry.last.error.description)
-            metrics.agesMs.append((series, loop.nowMs - entry.lastRefusedAt))
+            metrics.agesMs.append((series, (loop.now - entry.lastRefusedAt).milliseconds))
         }
         return metrics
     }

@@ -1,9 +1,8 @@
+import MartletClocks
 import MartletKafkaProtocol
 import MartletMetadata
 
 /// The recent refusals of one shard's clients, counted by client, topic and error. It also decides when each is logged.
-///
-/// All times are milliseconds of a monotonic clock.
 struct RefusedWriteTable {
     /// The part of a client's identity that it cannot choose freely.
     struct Origin: Hashable {
@@ -20,17 +19,17 @@ struct RefusedWriteTable {
     struct Entry {
         let client: Client
         var last: RefusedWrite
-        var lastRefusedAt: Int64
+        var lastRefusedAt: MonotonicTime
         var count: Int64 = 1
         /// The refusals since the entry's last line in the log.
         var unloggedCount: Int64 = 1
-        fileprivate var nextLineAt: Int64
+        fileprivate var nextLineAt: MonotonicTime
     }
 
     /// How long an entry outlasts its last refusal.
-    static let lifetime: Int64 = 3_600_000
+    static let lifetime = Interval.seconds(3_600)
     /// The shortest time between two lines about one entry.
-    static let lineInterval: Int64 = 60_000
+    static let lineInterval = Interval.seconds(60)
     static let maximumClients = 100
     /// Beyond so many entries, a client gets only one more for each error, which names no topic.
     static let maximumNamedEntries = 10
@@ -41,7 +40,7 @@ struct RefusedWriteTable {
     var isEmpty: Bool { entriesByClient.isEmpty }
     var entries: [Entry] { entriesByClient.values.flatMap(\.self) }
 
-    mutating func add(_ write: RefusedWrite, of client: Client, at now: Int64) {
+    mutating func add(_ write: RefusedWrite, of client: Client, at now: MonotonicTime) {
         var own = entriesByClient.removeValue(forKey: client) ?? []
         if entriesByClient.count >= Self.maximumClients { evictClient() }
         var write = write
@@ -69,12 +68,12 @@ struct RefusedWriteTable {
         entriesByClient[evicted] = nil
     }
 
-    private func lastRefusal(of client: Client) -> Int64 {
-        entriesByClient[client]?.map(\.lastRefusedAt).max() ?? .min
+    private func lastRefusal(of client: Client) -> MonotonicTime {
+        entriesByClient[client]?.map(\.lastRefusedAt).max() ?? .distantPast
     }
 
     /// Returns the entries to log now. Each origin has a limit of its own, and its other entries wait for a later call.
-    mutating func takeLines(at now: Int64) -> [Entry] {
+    mutating func takeLines(at now: MonotonicTime) -> [Entry] {
         let due = entries.filter { $0.unloggedCount > 0 && $0.nextLineAt <= now }
         let oldestFirst = due.sorted { $0.nextLineAt < $1.nextLineAt }
         let byOrigin = Dictionary(grouping: oldestFirst, by: \.client.origin)
@@ -87,7 +86,7 @@ struct RefusedWriteTable {
         return lines
     }
 
-    mutating func expire(at now: Int64) {
+    mutating func expire(at now: MonotonicTime) {
         entriesByClient = entriesByClient.compactMapValues { own in
             let recent = own.filter { now - $0.lastRefusedAt < Self.lifetime }
             return recent.isEmpty ? nil : recent

@@ -26,7 +26,7 @@ struct FollowerLog {
     ) {
         guard case .wait(let failures) = instruction, failures == tolerance.rawValue else { return }
         log.warning(
-            "cannot replicate a partition from its leader, trying again", at: now.nanoseconds / 1_000_000,
+            "cannot replicate a partition from its leader, trying again", at: now,
             metadata: replica.metadata(leader: leader, adding: ["reason": "\(reason)"]))
     }
 
@@ -34,28 +34,28 @@ struct FollowerLog {
     mutating func truncating(_ replica: FollowedReplica, to offset: Int64, at now: MonotonicTime) {
         let position = replica.partition.followPosition
         log.info(
-            "cutting a partition back to what its leader has", at: now.nanoseconds / 1_000_000,
+            "cutting a partition back to what its leader has", at: now,
             metadata: replica.metadata(leader: leader, adding: ["from": .init(position.offset), "to": .init(offset)]))
     }
 
     /// Logs that the leader has refused a whole request.
     mutating func refused(_ reason: String, at now: MonotonicTime) {
         log.warning(
-            "fetches from a leader fail, trying again", at: now.nanoseconds / 1_000_000,
+            "fetches from a leader fail, trying again", at: now,
             metadata: ["leader": "\(leader)", "reason": "\(reason)"])
     }
 
     mutating func connected(at now: MonotonicTime) {
         guard isDisconnected else { return }
         isDisconnected = false
-        log.info("reached a leader again", at: now.nanoseconds / 1_000_000, metadata: ["leader": "\(leader)"])
+        log.info("reached a leader again", at: now, metadata: ["leader": "\(leader)"])
     }
 
     mutating func disconnected(from address: BrokerAddress, reason: String, at now: MonotonicTime) {
         guard !isDisconnected else { return }
         isDisconnected = true
         log.warning(
-            "lost the connection to a leader, trying again", at: now.nanoseconds / 1_000_000,
+            "lost the connection to a leader, trying again", at: now,
             metadata: ["leader": "\(leader)", "address": "\(address)", "reason": "\(reason)"])
     }
 }

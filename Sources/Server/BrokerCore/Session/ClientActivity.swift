@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletKafkaMessages
 import MartletPartitions
 
@@ -37,8 +38,8 @@ struct ClientActivity {
         }
     }
 
-    /// When the connection was accepted, in milliseconds since 1970.
-    var connectedMs: Int64 = 0
+    /// When the connection was accepted.
+    var connectedAt = WallTime(timestamp: 0)
     var writes = Topics()
     private(set) var reads = Topics()
     /// The client ID of the first request.

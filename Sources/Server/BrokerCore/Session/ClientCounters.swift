@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletRecords
@@ -16,8 +17,7 @@ struct ClientCounters {
 
     private struct Snapshot {
         var counts = Counts()
-        /// Milliseconds since 1970.
-        let timeMs: Int64
+        let time: WallTime
     }
 
     private static let periodMs: Int64 = 30_000
@@ -27,8 +27,8 @@ struct ClientCounters {
     private var older: Snapshot
     private var newer: Snapshot
 
-    init(nowMs: Int64) {
-        older = Snapshot(timeMs: nowMs)
+    init(now: WallTime) {
+        older = Snapshot(time: now)
         newer = older
     }
 
@@ -52,16 +52,16 @@ struct ClientCounters {
     mutating func countPause(ms: Int32) { total.throttledMs &+= Int64(ms) }
 
     /// Begins a new period if the present one is over.
-    mutating func advance(toMs nowMs: Int64) {
+    mutating func advance(to now: WallTime) {
         // The wall clock may have been set back.
-        guard abs(nowMs - newer.timeMs) >= Self.periodMs else { return }
+        guard abs((now - newer.time).milliseconds) >= Self.periodMs else { return }
         older = newer
-        newer = Snapshot(counts: total, timeMs: nowMs)
+        newer = Snapshot(counts: total, time: now)
     }
 
     /// Fills in the recent counts of a connection's description.
-    func report(in client: inout DescribeUsageResponse.ConnectedClient, nowMs: Int64) {
-        client.recentMs = max(nowMs - older.timeMs, 0)
+    func report(in client: inout DescribeUsageResponse.ConnectedClient, now: WallTime) {
+        client.recentMs = max((now - older.time).milliseconds, 0)
         client.batches = total.batches &- older.counts.batches
         client.batchRecords = total.records &- older.counts.records
         client.batchBytes = total.bytes &- older.counts.bytes

@@ -65,7 +65,7 @@ package final class ClientSession: ConnectionHandler {
         self.server = server
         self.connection = connection
         self.identity = identity
-        counters = ClientCounters(nowMs: environment.loop.wallClockMs)
+        counters = ClientCounters(now: environment.loop.wallTime)
     }
 
     // MARK: Requests

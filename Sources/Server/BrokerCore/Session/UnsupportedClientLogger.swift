@@ -19,21 +19,19 @@ struct UnsupportedClientLogger {
         let id: String
     }
 
-    /// Milliseconds after which the same line about the same client may be logged again.
-    private static let interval: Int64 = 600_000
+    /// The time after which the same line about the same client may be logged again.
+    private static let interval = Interval.seconds(600)
     /// How many clients are remembered.
     static let capacity = 1_000
 
     private var log: LimitedLogger
     /// When each line was last logged.
-    private var lastLogged: [Key: Int64] = [:]
+    private var lastLogged: [Key: MonotonicTime] = [:]
 
     init(_ logger: Logger) { log = LimitedLogger(logger, limit: 1) }
 
     /// Logs the client's warning, unless it was logged within `interval`.
-    ///
-    /// - Parameter now: milliseconds of a monotonic clock.
-    mutating func warn(of client: Client, at now: Int64) {
+    mutating func warn(of client: Client, at now: MonotonicTime) {
         let key = Key(message: client.feature.message, host: client.host, id: client.id)
         if let last = lastLogged[key], now - last < UnsupportedClientLogger.interval { return }
         if lastLogged.count >= UnsupportedClientLogger.capacity {
@@ -45,7 +43,7 @@ struct UnsupportedClientLogger {
     }
 
     /// Logs how many lines the rate limit dropped. To be called at regular intervals.
-    mutating func logOmittedCount(at now: Int64) { log.settle(at: now) }
+    mutating func logOmittedCount(at now: MonotonicTime) { log.settle(at: now) }
 
     private static func metadata(of client: Client) -> LogMetadata {
         var metadata: LogMetadata = ["address": "\(client.host)"]

@@ -33,7 +33,7 @@ final class AuditTopic: AuditSink {
         }
         let key = Array("\(topics.nodeID)".utf8)
         // A record has its line without the newline.
-        let batch = BatchBuilder.batch(of: lines.map { (key, $0.dropLast()) }, timestamp: shard.loop.wallClockMs)
+        let batch = BatchBuilder.batch(of: lines.map { (key, $0.dropLast()) }, timestamp: shard.loop.wallTime.timestamp)
         guard let batch else {
             preconditionFailure("the queue keeps its batches small")
         }

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletFiles
 
 /// The callbacks from a compaction to the owner of the log, on the thread that compacts. The log itself is never
@@ -26,12 +27,11 @@ public struct CompactionOptions: Sendable {
     public var expiresDeletions: Bool
     /// Random bits that are known nowhere else.
     public var secret: (UInt64, UInt64)
-    /// Milliseconds since 1970.
-    public var now: Int64
+    public var now: WallTime
 
     public init(
         mapBytes: Int, mapLoadFactor: Double, bufferBytes: Int, maximumDecompressedSize: Int, expiresDeletions: Bool,
-        secret: (UInt64, UInt64), now: Int64
+        secret: (UInt64, UInt64), now: WallTime
     ) {
         self.mapBytes = mapBytes
         self.mapLoadFactor = mapLoadFactor

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletRecords
 
@@ -30,10 +31,8 @@ extension Log {
     /// Computes what there is to compact: whole sealed segments that are synced and released, lie below the last stable
     /// offset, and have no records newer than `min.compaction.lag.ms` allows.
     ///
-    /// - Parameters:
-    ///   - lastStableOffset: every transaction below it is decided. A lower one keeps records as they are for a backup.
-    ///   - now: milliseconds since 1970.
-    public func compactionNeed(lastStableOffset: Int64, now: Int64) -> LogQueryResult<CompactionNeed> {
+    /// - Parameter lastStableOffset: every transaction below it is decided. A lower one keeps records as they are for a backup.
+    public func compactionNeed(lastStableOffset: Int64, now: WallTime) -> LogQueryResult<CompactionNeed> {
         var need = CompactionNeed(
             firstDirtyOffset: firstDirtyOffset, upTo: localStartOffset,
             leastRatio: configuration.minCleanableDirtyRatio)
@@ -46,7 +45,7 @@ extension Log {
             }
         }
         guard need.dirtyBytes > 0, !need.isDue, configuration.maxCompactionLagMs < .max else { return .ready(need) }
-        let (oldest, overflow) = now.subtractingReportingOverflow(configuration.maxCompactionLagMs)
+        let (oldest, overflow) = now.timestamp.subtractingReportingOverflow(configuration.maxCompactionLagMs)
         if overflow { return .ready(need) }
         let found = need
         return consult { (segments, mode) throws(ReadFailure) in
@@ -62,10 +61,10 @@ extension Log {
         cleanedOffset >= localStartOffset && cleanedOffset <= logEndOffset ? cleanedOffset : localStartOffset
     }
 
-    private func cleanableSegments(lastStableOffset: Int64, now: Int64) -> ArraySlice<Segment> {
+    private func cleanableSegments(lastStableOffset: Int64, now: WallTime) -> ArraySlice<Segment> {
         let unreleased = PlantedBug.compactionBeforeRelease.isOn ? nil : syncState.writeAhead.unreleased
         let bound = min(lastStableOffset, syncedOffset, unreleased?.lowerBound ?? .max)
-        let (newest, overflow) = now.subtractingReportingOverflow(configuration.minCompactionLagMs)
+        let (newest, overflow) = now.timestamp.subtractingReportingOverflow(configuration.minCompactionLagMs)
         let firstDirty = firstDirtyOffset
         let end = segments.segments.dropLast().firstIndex { segment in
             let isSealed = segment.isSealed || PlantedBug.compactionOvertakesRoll.isOn
@@ -79,7 +78,7 @@ extension Log {
 
     /// Begins a compaction of what `compactionNeed` counts. Until `endCompaction` no segment is deleted. nil if there
     /// is nothing to do, a compaction is under way, or the log is fenced.
-    public func beginCompaction(lastStableOffset: Int64, now: Int64) -> Compaction? {
+    public func beginCompaction(lastStableOffset: Int64, now: WallTime) -> Compaction? {
         guard failure == nil, !isRetired, !isCompacting, !isTruncating,
             !segments.segments.contains(where: \.isBeingNamed)
         else {
@@ -147,7 +146,7 @@ extension SegmentSet {
         var earliest: Int64?
         for index in segments.indices.dropLast() where segments[index].nextOffset > offset {
             guard let first = try segments[index].loadFirstTimestamp(place, mode) else { continue }
-            let time = first > 0 ? first : segments[index].createdAt
+            let time = first > 0 ? first : segments[index].createdAt.timestamp
             earliest = min(earliest ?? time, time)
         }
         return earliest

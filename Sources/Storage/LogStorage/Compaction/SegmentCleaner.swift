@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletRecords
 
@@ -156,11 +157,11 @@ struct SegmentCleaner: ~Copyable {
 
     private func hasExpired(_ header: RecordBatchHeader) -> Bool {
         guard options.expiresDeletions, let horizon = header.deleteHorizon else { return false }
-        return horizon <= options.now
+        return horizon <= options.now.timestamp
     }
 
     private func horizon(isWanted: Bool) -> BatchFilter.Horizon {
-        let (time, overflow) = options.now.addingReportingOverflow(compaction.configuration.deleteRetentionMs)
+        let (time, overflow) = options.now.timestamp.addingReportingOverflow(compaction.configuration.deleteRetentionMs)
         return BatchFilter.Horizon(time: overflow ? .max : time, isWanted: isWanted)
     }
 }

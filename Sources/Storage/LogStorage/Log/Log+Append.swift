@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletRecords
 
@@ -9,10 +10,8 @@ extension Log {
     ///
     /// A follower's batch keeps its offsets and its leader epoch, and may leave a gap behind the one before;
     /// `leaderEpoch` is then the epoch of the leader that has sent it.
-    ///
-    /// - Parameter now: milliseconds since 1970.
     public func append(
-        _ bytes: UnsafeMutableRawBufferPointer, leaderEpoch: LeaderEpoch, now: Int64, origin: AppendOrigin = .client
+        _ bytes: UnsafeMutableRawBufferPointer, leaderEpoch: LeaderEpoch, now: WallTime, origin: AppendOrigin = .client
     ) -> AppendOutcome {
         guard failure == nil, !isTruncating else { return .rejected(.storage) }
         guard let batch = try? StorableBatch(bytes) else { return .rejected(.corruptMessage) }
@@ -21,7 +20,7 @@ extension Log {
 
     /// The same for a batch of which the header was read already.
     public func append(
-        _ batch: StorableBatch, leaderEpoch: LeaderEpoch, now: Int64, origin: AppendOrigin = .client
+        _ batch: StorableBatch, leaderEpoch: LeaderEpoch, now: WallTime, origin: AppendOrigin = .client
     ) -> AppendOutcome {
         guard failure == nil, !isTruncating else { return .rejected(.storage) }
         if let error = limits(batch.header, origin) { return .rejected(error) }
@@ -43,7 +42,7 @@ extension Log {
         if origin != .replication { placed.assign(baseOffset: baseOffset, partitionLeaderEpoch: leaderEpoch.rawValue) }
         prepareStaging(for: placed.header, now: now)
         stage(placed, marker: marker)
-        segments.active.lastModified = now
+        segments.active.lastModified = now.timestamp
         return .appended(
             AppendedBatch(
                 baseOffset: baseOffset, lastOffset: placed.header.lastOffset, maxTimestamp: placed.header.maxTimestamp))
@@ -71,7 +70,7 @@ extension Log {
     /// Begins a new segment if the batch needs one. Afterwards the last staged write belongs to the active segment and
     /// can take the batch.
     @inline(__always)
-    private func prepareStaging(for header: RecordBatchHeader, now: Int64) {
+    private func prepareStaging(for header: RecordBatchHeader, now: WallTime) {
         let mustRoll = needsRoll(for: header, now: now)
         let isTaken = isWriteInFlight && staged.count == 1
         guard mustRoll || isTaken || staged.isEmpty else { return }
@@ -117,7 +116,7 @@ extension Log {
 
 extension Log {
     @inline(__always)
-    private func needsRoll(for header: RecordBatchHeader, now: Int64) -> Bool {
+    private func needsRoll(for header: RecordBatchHeader, now: WallTime) -> Bool {
         if segments.active.isEmpty { return segments.active.relative(header.lastOffset) == nil }
         return segments.active.size + Int64(header.totalSize) > configuration.segmentLimit
             || segments.active.offsetIndex.count >= configuration.indexCapacity(entrySize: OffsetIndexEntry.size)
@@ -128,9 +127,9 @@ extension Log {
     }
 
     /// Measured by the records' timestamps, or by the clock if they have none.
-    private func ageOfActive(at timestamp: Int64, now: Int64) -> Int64 {
+    private func ageOfActive(at timestamp: Int64, now: WallTime) -> Int64 {
         if let first = segments.active.firstTimestamp, first >= 0, timestamp >= 0 { return timestamp - first }
-        return now - segments.active.createdAt
+        return now.ageMs(of: segments.active.createdAt.timestamp)
     }
 
     /// A part of `segment.jitter.ms`: different for each log and each segment, and the same after a restart.
@@ -144,7 +143,7 @@ extension Log {
 
     /// Begins a new segment in memory. Its file is created by the first write to it; the segment before does not change
     /// until that has succeeded. Returns the producers at the beginning of the new segment.
-    private func beginSegment(now: Int64) -> WaitingSnapshot {
+    private func beginSegment(now: WallTime) -> WaitingSnapshot {
         let snapshot = WaitingSnapshot(
             offset: logEndOffset, bytes: ProducerSnapshot.encode(producers), beginsSegment: true)
         segments.segments.append(Segment(baseOffset: logEndOffset, createdAt: now))
@@ -152,7 +151,7 @@ extension Log {
     }
 
     /// Begins a new segment while nothing is staged.
-    func roll(now: Int64) {
+    func roll(now: WallTime) {
         precondition(staged.isEmpty, "a segment with staged batches is rolled by an append only")
         sealed(segments.segments.count - 1, with: beginSegment(now: now))
     }

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletFiles
 
 /// What a backup reads of a log in one step.
@@ -38,8 +39,8 @@ extension Log {
         }
     }
 
-    /// The end of the segments that were rolled before a time, in milliseconds since 1970.
-    public func endOfSegments(rolledBefore time: Int64) -> Int64 {
+    /// The end of the segments that were rolled before a time.
+    public func endOfSegments(rolledBefore time: WallTime) -> Int64 {
         // A segment is rolled when its successor is created.
         let successors = segments.segments.dropFirst().prefix { $0.createdAt < time }
         return successors.last?.baseOffset ?? firstSegmentOffset

@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 import MartletFiles
 
 /// Why a segment is deleted.
@@ -123,9 +124,9 @@ public struct SegmentDeletion: Sendable {
 extension Log {
     /// Compares the time indexes that `enforceRetention` relies on with the records: it never deletes a segment by time
     /// without that. To be called and awaited before it.
-    public func confirmTimes(now: Int64) -> LogQueryResult<Void> {
+    public func confirmTimes(now: WallTime) -> LogQueryResult<Void> {
         guard configuration.cleanupPolicy.contains(.delete), configuration.retentionMs >= 0 else { return .ready(()) }
-        let (limit, overflow) = now.subtractingReportingOverflow(configuration.retentionMs)
+        let (limit, overflow) = now.timestamp.subtractingReportingOverflow(configuration.retentionMs)
         if overflow { return .ready(()) }
         return consult { (segments, mode) throws(ReadFailure) in try segments.confirmTimes(before: limit, mode) }
     }
@@ -141,11 +142,10 @@ extension Log {
     /// are not synced stays too, as its deletion is not durable at once; `awaitsSync` is true then.
     ///
     /// - Parameters:
-    ///   - now: milliseconds since 1970.
     ///   - scope: what may let a segment go.
     ///   - isDiskFull: whether a tiered log is to keep no segment that the bucket has.
     public func enforceRetention(
-        now: Int64, highWatermark: Int64, scope: RetentionScope = .all, isDiskFull: Bool = false
+        now: WallTime, highWatermark: Int64, scope: RetentionScope = .all, isDiskFull: Bool = false
     ) -> SegmentDeletion? {
         guard failure == nil, !postponesRetention, !segments.segments.contains(where: \.isBeingNamed) else {
             return nil
@@ -172,7 +172,7 @@ extension Log {
     }
 
     /// Begins a new segment if all others are deleted. Those no longer need to be sealed.
-    private func replaceActive(now: Int64) {
+    private func replaceActive(now: WallTime) {
         roll(now: now)
         for index in segments.segments.indices { segments.segments[index].needsSealing = false }
     }

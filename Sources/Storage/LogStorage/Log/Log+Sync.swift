@@ -1,20 +1,21 @@
 import MartletBugInjection
+import MartletClocks
 import MartletFiles
 
 extension Log {
     /// Whether a sync is due, or will be when the one under way has ended: as `flush.messages` and `flush.ms` say,
     /// after a roll, and when logged writes are to be released.
-    public func isSyncDue(now: Int64) -> Bool {
+    public func isSyncDue(now: WallTime) -> Bool {
         isActiveDue(now: now) || snapshots.hasWaiting || syncState.dirty.logStart
     }
 
-    private func isActiveDue(now: Int64) -> Bool {
+    private func isActiveDue(now: WallTime) -> Bool {
         syncState.isFlushDue(flushMessages: configuration.flushMessages, flushMs: configuration.flushMs, now: now)
     }
 
     /// The sync that is due; nil if there is none, one is under way, or the buffer has to be flushed first.
     /// `syncCompleted` or `syncFailed` must follow.
-    public func takeSync(now: Int64) -> LogSync? {
+    public func takeSync(now: WallTime) -> LogSync? {
         guard !syncState.isSyncInFlight, !isTruncating, failure == nil, buffer.isEmpty, isSyncDue(now: now) else {
             return nil
         }
@@ -87,7 +88,7 @@ extension Log {
     /// Performs the sync that is due on the calling thread.
     ///
     /// - Throws: if the sync fails. The log is fenced then.
-    public func syncDue(now: Int64) throws(FileError) {
+    public func syncDue(now: WallTime) throws(FileError) {
         guard let sync = takeSync(now: now) else { return }
         do {
             syncCompleted(sync, leaving: try sync.perform())

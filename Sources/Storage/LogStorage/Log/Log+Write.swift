@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletFiles
 
 /// One write of staged batches to one file, with what has to be done around it.
@@ -132,9 +133,9 @@ extension Log {
     /// The write that `takeWrite` returned is done.
     ///
     /// - Parameters:
-    ///   - now: milliseconds since 1970, for `flush.ms`.
+    ///   - now: the time from which `flush.ms` counts.
     ///   - isLogged: whether the write-ahead log was given the write. `writeConfirmed` or `writeRefused` follows then.
-    public func writeCompleted(now: Int64, isLogged: Bool = false) {
+    public func writeCompleted(now: WallTime, isLogged: Bool = false) {
         precondition(isWriteInFlight, "no write is under way")
         isWriteInFlight = false
         precondition(staged[0].before.logEndOffset == writtenOffset, "each write begins where the one before has ended")
@@ -179,7 +180,7 @@ extension Log {
     }
 
     /// Writes everything staged on the calling thread. nil on success.
-    public func writeStaged(now: Int64) -> WriteFailure? {
+    public func writeStaged(now: WallTime) -> WriteFailure? {
         do {
             while let write = try takeWrite() {
                 try write.perform()

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletWriteAheadLog
 
@@ -62,9 +63,7 @@ extension Log {
     public var bufferedBytes: Int { buffer.byteCount }
 
     /// Whether the buffer can hold everything that is staged. `reserveSpaceForBuffer` and `bufferStaged` may follow.
-    ///
-    /// - Parameter now: milliseconds since 1970.
-    public func canBufferStaged(now: Int64) -> Bool {
+    public func canBufferStaged(now: WallTime) -> Bool {
         guard staged.count == 1, !isWriteInFlight, nextWriteKind == .loggable else { return false }
         // A sync that is about to begin would flush the buffer at once.
         guard syncState.isSyncInFlight || !isSyncDue(now: now) else { return false }
@@ -80,10 +79,8 @@ extension Log {
 
     /// Completes the next write without touching the file.
     ///
-    /// - Parameters:
-    ///   - batches: its bytes, in the entry that `encodeNextWrite` has made.
-    ///   - now: milliseconds since 1970.
-    public func bufferStaged(_ batches: Slice, now: Int64) {
+    /// - Parameter batches: its bytes, in the entry that `encodeNextWrite` has made.
+    public func bufferStaged(_ batches: Slice, now: WallTime) {
         precondition(batches.count == staged[0].byteCount && !isWriteInFlight, "the entry is that of the next write")
         buffer.add(batches, at: staged[0].position, in: staged[0].segment, offset: writtenOffset)
         isWriteInFlight = true

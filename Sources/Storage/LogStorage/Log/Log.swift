@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletFiles
 public import MartletRecords
@@ -169,7 +170,7 @@ extension Log {
     public var producerCount: Int { producers.entries.count }
 
     /// Forgets producers silent for `limit` milliseconds (`producer.id.expiration.ms`) that have no transaction open.
-    public func expireProducers(now: Int64, after limit: Int64) { producers.expire(now: now, after: limit) }
+    public func expireProducers(now: WallTime, after limit: Int64) { producers.expire(now: now, after: limit) }
 
     /// The end of what read_committed consumers may see, given the high watermark.
     public func lastStableOffset(highWatermark: Int64) -> Int64 {

@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 
 /// Decides which segments of a log may go. It is asked about one after the other, the oldest first.
 struct RetentionCheck {
@@ -7,7 +8,7 @@ struct RetentionCheck {
     private let localStartOffset: Int64
     /// Compaction may have removed records below this offset from the disk.
     private let compactedEnd: Int64
-    private let now: Int64
+    private let now: WallTime
     private let scope: RetentionScope
     private let isDiskFull: Bool
     /// The bytes of the segments that have not been removed.
@@ -15,8 +16,7 @@ struct RetentionCheck {
     /// Whether the bucket has records of the log before the next segment.
     private var hasOlderRecords: Bool
 
-    /// - Parameter now: milliseconds since 1970.
-    init(of log: Log, now: Int64, scope: RetentionScope, isDiskFull: Bool) {
+    init(of log: Log, now: WallTime, scope: RetentionScope, isDiskFull: Bool) {
         configuration = log.configuration
         tier = log.tier
         localStartOffset = log.localStartOffset
@@ -77,7 +77,8 @@ struct RetentionCheck {
         guard segment.nextOffset <= tier.durableEnd else { return false }
         if isRestOfCompactedPart(segment) { return true }
         // One record from the future would keep all later segments on the disk.
-        let timestamp = segment.retentionTimestamp > now ? segment.createdAt : segment.retentionTimestamp
+        let timestamp =
+            segment.retentionTimestamp > now.timestamp ? segment.createdAt.timestamp : segment.retentionTimestamp
         return isOlder(timestamp, than: limits.ms) || isSurplus(segment, limit: limits.bytes)
     }
 
@@ -92,7 +93,7 @@ struct RetentionCheck {
 
     /// - Parameter limit: milliseconds; negative means no limit.
     private func isOlder(_ timestamp: Int64, than limit: Int64) -> Bool {
-        let (age, overflows) = now.subtractingReportingOverflow(timestamp)
+        let (age, overflows) = now.timestamp.subtractingReportingOverflow(timestamp)
         return limit >= 0 && !overflows && age > limit
     }
 

@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 
 /// How far a log is written and synced, what may be acknowledged, and when a sync is due. It does no I/O, and knows
 /// nothing of segments.
@@ -28,8 +29,8 @@ struct SyncState {
     var writeAhead = WriteAheadState()
     /// Whether the names of all segments were synced.
     var areNamesDurable = true
-    /// When the oldest write that is not synced yet was completed, in milliseconds since 1970.
-    private var oldestUnsyncedWrite: Int64?
+    /// When the oldest write that is not synced yet was completed.
+    private var oldestUnsyncedWrite: WallTime?
 
     init(_ recovered: RecoveredLog) {
         writtenOffset = recovered.logEndOffset
@@ -51,17 +52,17 @@ struct SyncState {
     }
 
     /// Whether `flush.messages`, `flush.ms` or the write-ahead log demands a sync of all that is written.
-    func isFlushDue(flushMessages: Int64, flushMs: Int64, now: Int64) -> Bool {
+    func isFlushDue(flushMessages: Int64, flushMs: Int64, now: WallTime) -> Bool {
         let unsynced = writtenOffset - writeAhead.loggedEnd(from: durableOffset)
         if unsynced >= max(flushMessages, 1) || writeAhead.syncTarget > syncedOffset { return true }
         guard let oldest = oldestUnsyncedWrite else { return false }
-        return unsynced > 0 && now - oldest >= flushMs
+        return unsynced > 0 && now - oldest >= .milliseconds(flushMs)
     }
 
     // MARK: Writes
 
     /// - Parameter loggedBytes: the size of the write if the write-ahead log was given it.
-    mutating func writeCompleted(upTo offset: Int64, loggedBytes: Int64?, now: Int64) {
+    mutating func writeCompleted(upTo offset: Int64, loggedBytes: Int64?, now: WallTime) {
         precondition(offset >= writtenOffset, "only a truncation lowers the written offset")
         if let loggedBytes {
             writeAhead.logged(writtenOffset..<offset, bytes: loggedBytes)

@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 import MartletCollections
 import MartletFiles
 import MartletRecords
@@ -158,10 +159,10 @@ struct ProducerState: Sendable {
     ///
     /// If a producer's last batch has no timestamp, its silence counts from the first call that sees it. Otherwise it
     /// would be forgotten at once, and its next retry would be stored a second time.
-    mutating func expire(now: Int64, after limit: Int64) {
+    mutating func expire(now: WallTime, after limit: Int64) {
         entries.replaceMissingTimestamps(by: now)
         revertedEntries.replaceMissingTimestamps(by: now)
-        let (oldest, overflow) = now.subtractingReportingOverflow(limit)
+        let (oldest, overflow) = now.timestamp.subtractingReportingOverflow(limit)
         if overflow { return }
         revertedEntries = revertedEntries.filter { $0.value.lastTimestamp > oldest }
         forget(
@@ -204,9 +205,9 @@ extension ProducerState {
 }
 
 extension [Int64: ProducerEntry] {
-    fileprivate mutating func replaceMissingTimestamps(by now: Int64) {
+    fileprivate mutating func replaceMissingTimestamps(by now: WallTime) {
         let affected = filter { $0.value.lastTimestamp < 0 && $0.value.transactionStart == nil }
-        for id in affected.keys { self[id]?.lastTimestamp = now }
+        for id in affected.keys { self[id]?.lastTimestamp = now.timestamp }
     }
 }
 

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletRecords
 
@@ -22,7 +23,7 @@ struct CheckpointedStart {
 struct LogRecoverer {
     let place: LogLocation
     let configuration: LogConfiguration
-    let now: Int64
+    let now: WallTime
     var events: [LogEvent] = []
 
     var segments: [Segment] = []
@@ -64,7 +65,7 @@ struct LogRecoverer {
     var isLastSegmentUnindexed = false
 
     init(
-        place: LogLocation, configuration: LogConfiguration, now: Int64, wasCleanShutdown: Bool, defersSync: Bool,
+        place: LogLocation, configuration: LogConfiguration, now: WallTime, wasCleanShutdown: Bool, defersSync: Bool,
         events: [LogEvent] = []
     ) {
         self.defersSync = defersSync
@@ -223,7 +224,7 @@ extension LogRecoverer {
         let status = try disk { () throws(FileError) in try place.fileSystem.status(place.path(base, .log)) }
         if let status {
             segment.size = status.size
-            segment.createdAt = status.modified
+            segment.createdAt = WallTime(timestamp: status.modified)
             segment.lastModified = status.modified
             segment.areMissingTimestampsKnown = segment.isEmpty
         }

@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 import MartletFiles
 
 /// Opens the log of a partition, putting in order whatever the last process or a power loss left. For the blocking
@@ -11,12 +12,12 @@ public enum LogRecovery {
     ///   - logStartOffset: what the log start checkpoint says, nil if it does not name this log.
     ///   - isStartKnown: false if there is no log start checkpoint that can be read; then the leader epochs, which
     ///     begin at the log's start when they are written, have to provide it.
-    ///   - now: milliseconds since 1970.
     ///   - defersSync: whether the caller gives the result to `sync` before it uses the log.
     /// - Throws: if a file cannot be read, written or synced. Damaged batches are reported in the events of the result.
     public static func recover(
         directory: String, fileSystem: any FileSystem, configuration: LogConfiguration, wasCleanShutdown: Bool,
-        recoveryPoint: Int64?, logStartOffset: Int64?, isStartKnown: Bool = true, now: Int64, defersSync: Bool = false
+        recoveryPoint: Int64?, logStartOffset: Int64?, isStartKnown: Bool = true, now: WallTime,
+        defersSync: Bool = false
     ) throws(FileError) -> RecoveredLog {
         let place = LogLocation(directory: directory, fileSystem: fileSystem)
         let start = CheckpointedStart(offset: logStartOffset, isKnown: isStartKnown)
@@ -45,10 +46,8 @@ public enum LogRecovery {
     }
 
     /// The log of a directory that was made a moment ago. It touches no file.
-    ///
-    /// - Parameter now: milliseconds since 1970.
     public static func emptyLog(
-        in directory: String, fileSystem: any FileSystem, configuration: LogConfiguration, now: Int64
+        in directory: String, fileSystem: any FileSystem, configuration: LogConfiguration, now: WallTime
     ) -> RecoveredLog {
         let place = LogLocation(directory: directory, fileSystem: fileSystem)
         return RecoveredLog(

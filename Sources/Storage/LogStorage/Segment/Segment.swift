@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletFiles
 import MartletRecords
 
@@ -17,8 +18,8 @@ struct Segment: Sendable {
     var allocatedSize: Int64 = 0
     /// The part of `allocatedSize` that is known to be granted.
     var reservedSize: Int64 = 0
-    /// Milliseconds since 1970; the rolling age of a segment without timestamps counts from here.
-    var createdAt: Int64
+    /// The rolling age of a segment without timestamps counts from here.
+    var createdAt: WallTime
     /// The time of the last append, in milliseconds since 1970. Recovery takes the file's time of modification.
     var lastModified: Int64
     /// The timestamp of the first batch.
@@ -63,11 +64,11 @@ struct Segment: Sendable {
     var offsetIndexFile: (any File)?
     var timeIndexFile: (any File)?
 
-    init(baseOffset: Int64, createdAt: Int64) {
+    init(baseOffset: Int64, createdAt: WallTime) {
         self.baseOffset = baseOffset
         nextOffset = baseOffset
         self.createdAt = createdAt
-        lastModified = createdAt
+        lastModified = createdAt.timestamp
     }
 
     var isEmpty: Bool { size == 0 }

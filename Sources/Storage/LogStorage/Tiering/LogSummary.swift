@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 public import MartletRecords
 
 /// What a log knows of the batches before some offset: their producers, open transactions and leader epochs. With it, a
@@ -29,7 +30,7 @@ public struct LogSummary: Sendable {
     public var firstUnstableOffset: Int64? { producers.firstUnstableOffset }
 
     /// Forgets the producers that have no transaction open, and have been silent for `limit` milliseconds.
-    public mutating func expireProducers(now: Int64, after limit: Int64) { producers.expire(now: now, after: limit) }
+    public mutating func expireProducers(now: WallTime, after limit: Int64) { producers.expire(now: now, after: limit) }
 
     /// Forgets the leader epochs that have no record from this offset on.
     public mutating func removeEpochs(before offset: Int64) { epochs.truncate(before: offset) }

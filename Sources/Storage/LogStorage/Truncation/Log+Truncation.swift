@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 import MartletFiles
 
 /// Cutting a log that stays open, for a follower whose leader has other records, or none as old as its own.
@@ -20,10 +21,8 @@ extension Log {
     /// Cuts the log, which must be idle. Its offsets change at once, and the returned value then changes the files;
     /// `endTruncation` or `abandonTruncation` must follow. Until then nothing is appended or synced, and queries wait.
     ///
-    /// - Parameters:
-    ///   - cut: must not lie before the log's local start: such a log has to be restarted.
-    ///   - now: milliseconds since 1970.
-    public func beginTruncation(at cut: LogCut, now: Int64) -> LogTruncation {
+    /// - Parameter cut: must not lie before the log's local start: such a log has to be restarted.
+    public func beginTruncation(at cut: LogCut, now: WallTime) -> LogTruncation {
         precondition(isIdle, "the files of a log are cut while nothing else uses them")
         precondition(cut.end >= localStartOffset, "a log does not end before its start")
         isTruncating = true
@@ -41,7 +40,7 @@ extension Log {
     ///
     /// - Parameter summary: that of the records before `offset`, if they stay a part of the log because the bucket has
     ///   them. Without it they count as deleted.
-    public func beginRestart(at offset: Int64, after summary: LogSummary? = nil, now: Int64) -> LogTruncation {
+    public func beginRestart(at offset: Int64, after summary: LogSummary? = nil, now: WallTime) -> LogTruncation {
         precondition(isIdle, "the files of a log are removed while nothing else uses them")
         precondition(offset >= 0, "offsets begin at 0")
         let restart = LogRestart(offset: offset, summary: summary, place: place)
@@ -61,7 +60,7 @@ extension Log {
 
     /// Replaces the damaged segment with a repaired one; otherwise as `beginTruncation`. nil if records or files were
     /// removed since the repair began.
-    public func beginReplacement(by repair: SegmentRepair, now: Int64) -> LogTruncation? {
+    public func beginReplacement(by repair: SegmentRepair, now: WallTime) -> LogTruncation? {
         precondition(isIdle, "the files of a log are replaced while nothing else uses them")
         precondition(repair.isComplete, "a segment is replaced by a whole one")
         guard repair.generation == generation, let index = segments.index(of: repair.baseOffset) else { return nil }

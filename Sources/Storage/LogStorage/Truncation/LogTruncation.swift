@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletFiles
 
 /// The disk's part of `Log.beginTruncation`, `Log.beginRestart` and `Log.beginReplacement`, for the blocking pool.
@@ -20,8 +21,7 @@ public struct LogTruncation: Sendable {
     /// Everything below this offset is durable.
     let recoveryPoint: Int64
     let logStartOffset: Int64
-    /// Milliseconds since 1970.
-    let now: Int64
+    let now: WallTime
     /// Whether the batches behind a cut are kept in files named `.cut`, which are never removed.
     public var keepsCutRecords = false
 
@@ -85,7 +85,7 @@ public struct LogTruncation: Sendable {
 
 extension RecoveredLog {
     /// A log without records on the disk.
-    init(after restart: LogRestart, _ configuration: LogConfiguration, now: Int64) {
+    init(after restart: LogRestart, _ configuration: LogConfiguration, now: WallTime) {
         let offset = restart.offset
         let summary = restart.summary ?? LogSummary()
         let segments = SegmentSet(place: restart.place, segments: [Segment(baseOffset: offset, createdAt: now)])

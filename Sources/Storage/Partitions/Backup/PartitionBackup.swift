@@ -110,7 +110,7 @@ public struct PartitionBackup {
         // The topic was tiered until lately. Until a round has noted that, uploads take gaps for harmless.
         if resources.image.remote[hosted.key].isTiered { return 0 }
         let longestWait = Self.intervalsBeforeCompaction * resources.configuration.atStart.settings[.remoteIntervalMs]
-        let overdueTime = resources.loop.wallClockMs - longestWait
+        let overdueTime = resources.loop.wallTime - .milliseconds(longestWait)
         let uploadedEnd = resources.image.remote[hosted.key].offsets.upperBound
         // The segments that were rolled during a long full copy are overdue when it ends. If they were compacted before a
         // round could append them, each copy would be followed by another one.
@@ -129,7 +129,7 @@ public struct PartitionBackup {
     ///
     /// - Parameter isCopied: whether the whole log was uploaded during the pause.
     public func resumeCompaction(isCopied: Bool) -> Bool {
-        if isCopied { hosted.status.fullCopyEndTime = resources.loop.wallClockMs }
+        if isCopied { hosted.status.fullCopyEndTime = resources.loop.wallTime }
         return exchange(&hosted.status.isCompactionPaused, with: false)
     }
 }

@@ -122,7 +122,9 @@ public struct PartitionRecovery {
         if let firstOwnOffset {
             // The topic was promoted, and the log lacks the end of its mirrored part.
             advance(to: firstOwnOffset - 1)
-            add(MirrorEndMarker.batch(timestamp: resources.loop.wallClockMs).withUnsafeBytes { Array($0) }, at: end)
+            add(
+                MirrorEndMarker.batch(timestamp: resources.loop.wallTime.timestamp).withUnsafeBytes { Array($0) },
+                at: end)
         }
         advance(to: minimumEnd)
         return batches
@@ -131,7 +133,7 @@ public struct PartitionRecovery {
     private func abortMarker(for producer: Log.Producer) -> [UInt8] {
         let marker = EndTransactionMarker(.abort, coordinatorEpoch: max(producer.coordinatorEpoch, 0))
         let batch = marker.batch(
-            producerId: producer.id, producerEpoch: producer.epoch, timestamp: resources.loop.wallClockMs)
+            producerId: producer.id, producerEpoch: producer.epoch, timestamp: resources.loop.wallTime.timestamp)
         return batch.withUnsafeBytes { Array($0) }
     }
 

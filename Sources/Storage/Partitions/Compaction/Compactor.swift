@@ -81,7 +81,7 @@ final class Compactor {
             && !hosted.status.isCompactionPaused && !uncleanable.contains(hosted.key)
         {
             let need = hosted.log.compactionNeed(
-                lastStableOffset: hosted.backup.compactionLimit, now: resources.loop.expiryClockMs)
+                lastStableOffset: hosted.backup.compactionLimit, now: resources.loop.expiryTime)
             switch need {
             case .ready(let need):
                 dirtiest = max(dirtiest, need.dirtyRatio)
@@ -101,7 +101,7 @@ final class Compactor {
     // MARK: Running
 
     private func begin(_ hosted: HostedPartition) -> Bool {
-        let now = resources.loop.expiryClockMs
+        let now = resources.loop.expiryTime
         let begun = hosted.log.beginCompaction(lastStableOffset: hosted.backup.compactionLimit, now: now)
         guard let compaction = begun else { return false }
         let options = options(for: hosted, now: now)
@@ -127,7 +127,7 @@ final class Compactor {
         return true
     }
 
-    private func options(for hosted: HostedPartition, now: Int64) -> CompactionOptions {
+    private func options(for hosted: HostedPartition, now: WallTime) -> CompactionOptions {
         CompactionOptions(
             mapBytes: settings.mapBytes / settings.threads, mapLoadFactor: settings.mapLoadFactor,
             bufferBytes: max(settings.bufferBytes / settings.threads / 2, 4096),

@@ -119,7 +119,7 @@ public struct BrokerDirectory: Sendable {
     ///   - defersSync: whether `LogRecovery.sync` follows.
     func recover(
         _ id: TopicPartition, topicID: UUID, isNew: Bool, configuration: LogConfiguration,
-        _ fileSystem: any FileSystem, now: Int64, defersSync: Bool
+        _ fileSystem: any FileSystem, now: WallTime, defersSync: Bool
     ) throws(FileError) -> RecoveredLog {
         var isKnown = !isNew && partitions[id] == .some(topicID)
         if !isNew, !isKnown { isKnown = try adopt(id, topicID: topicID, fileSystem) }

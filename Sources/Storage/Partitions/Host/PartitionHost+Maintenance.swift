@@ -20,7 +20,7 @@ extension PartitionHost {
             }
         }
         resources.loop.repeat(every: .milliseconds(logs.producerIdExpirationCheckInterval)) { [unowned self] in
-            let now = resources.loop.expiryClockMs
+            let now = resources.loop.expiryTime
             let limit = resources.configuration.current.logs.producerIdExpiration
             for hosted in topics.hosted { hosted.log.expireProducers(now: now, after: limit) }
         }

@@ -128,13 +128,13 @@ public final class ReplicaRoles {
 
     /// Has the followers of a leader checked for lag from now on, until they have all its records again.
     func watchFollowers(of hosted: HostedPartition) {
-        if hosted.replica.beginWatchingFollowers(now: resources.nowMs) { watched.append(hosted) }
+        if hosted.replica.beginWatchingFollowers(now: resources.loop.now) { watched.append(hosted) }
     }
 
     func proposeInSyncReplicas() {
-        let now = resources.nowMs
+        let now = resources.loop.now
         let members = resources.members
-        let maximumLag = resources.configuration.current.replication.maximumLag
+        let maximumLag = Interval.milliseconds(resources.configuration.current.replication.maximumLag)
         var proposals: [InSyncProposal] = []
         for hosted in resources.outcomes.changing {
             let proposal = hosted.replica.proposal(now: now, maximumLag: maximumLag, isActive: members.isActive)
@@ -168,7 +168,7 @@ public final class ReplicaRoles {
         for proposal in proposals {
             let key = PartitionKey(topicID: proposal.topicID, partition: proposal.partition)
             topics.hosted(key.topicID, key.partition)?.replica.proposalEnded(
-                of: proposal.leaderEpoch, isRefused: refused.contains(key), now: resources.nowMs)
+                of: proposal.leaderEpoch, isRefused: refused.contains(key), now: resources.loop.now)
         }
     }
 }

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 
@@ -25,7 +26,7 @@ struct LogOpening: Sendable {
     /// It is not `SyncRounds.separateSyncs`, which counts the segments that produce requests wait for.
     private static var separateSyncs: Int { Threshold.partitionsInJob.isSmall ? 1 : 8 }
 
-    static func run(_ openings: [LogOpening], _ environment: PartitionEnvironment, now: Int64) -> [OpenedLog] {
+    static func run(_ openings: [LogOpening], _ environment: PartitionEnvironment, now: WallTime) -> [OpenedLog] {
         environment.directories.indices.flatMap { index in
             let own = openings.filter { $0.directory.rawValue == index }
             return run(own, in: environment.directories[index].directory, environment, now: now)
@@ -34,7 +35,7 @@ struct LogOpening: Sendable {
 
     /// Opens the logs of one log directory. Many of them share the syncs.
     private static func run(
-        _ openings: [LogOpening], in directory: LogDirectory, _ environment: PartitionEnvironment, now: Int64
+        _ openings: [LogOpening], in directory: LogDirectory, _ environment: PartitionEnvironment, now: WallTime
     ) -> [OpenedLog] {
         guard openings.count > separateSyncs, let volume = try? environment.fileSystem.volume(of: directory.path) else {
             return openings.map { $0.run(environment, now: now) }
@@ -74,7 +75,7 @@ struct LogOpening: Sendable {
 
     private var isNew: Bool { if case .nothing = knowledge { true } else { false } }
 
-    func run(_ environment: PartitionEnvironment, now: Int64, defersSync: Bool = false) -> OpenedLog {
+    func run(_ environment: PartitionEnvironment, now: WallTime, defersSync: Bool = false) -> OpenedLog {
         do throws(FileError) {
             return OpenedLog(key: key, outcome: .success(try recover(environment, now: now, defersSync: defersSync)))
         } catch {
@@ -82,7 +83,7 @@ struct LogOpening: Sendable {
         }
     }
 
-    private func recover(_ environment: PartitionEnvironment, now: Int64, defersSync: Bool) throws(FileError)
+    private func recover(_ environment: PartitionEnvironment, now: WallTime, defersSync: Bool) throws(FileError)
         -> RecoveredLog
     {
         let brokerDirectory = environment.directories[directory.rawValue]

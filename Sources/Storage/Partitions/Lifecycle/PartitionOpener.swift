@@ -154,7 +154,7 @@ final class PartitionOpener {
         guard !openings.isEmpty else { return }
         jobs += 1
         let environment = resources.environment
-        let now = resources.loop.wallClockMs
+        let now = resources.loop.wallTime
         resources.runOnPool({ LogOpening.run(openings, environment, now: now) }) { [self] logs in
             jobs -= 1
             for log in logs { register(log) }
@@ -167,7 +167,7 @@ final class PartitionOpener {
     /// - Parameter completion: is called after each attempt.
     func open(_ opening: LogOpening, completion: @escaping () -> Void) {
         let environment = resources.environment
-        let now = resources.loop.wallClockMs
+        let now = resources.loop.wallTime
         resources.runOnPool({ opening.run(environment, now: now) }) { [self] log in
             // The recovery state from the broker's start no longer applies, so a further attempt does not go through
             // the queue.

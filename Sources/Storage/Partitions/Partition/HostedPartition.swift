@@ -43,7 +43,7 @@ public final class HostedPartition {
         self.resources = resources
         tail = resources.tails.makeTail()
         beginning = LogBeginning(of: replica.log)
-        traffic = TrafficMeter(now: resources.nowMs)
+        traffic = TrafficMeter(now: resources.loop.now)
         replica.minimumInSyncReplicas = rules.minimumInSyncReplicas
         replica.isHighWatermarkFrozen = resources.areHighWatermarksFrozen
     }
@@ -52,7 +52,7 @@ public final class HostedPartition {
     public var topicID: UUID { replica.topicID }
 
     /// The bytes per second that clients have exchanged with this leader lately; 0 for a follower.
-    public var trafficRate: Int64 { replica.isLeader ? traffic.rate(now: resources.nowMs) : 0 }
+    public var trafficRate: Int64 { replica.isLeader ? traffic.rate(now: resources.loop.now) : 0 }
 
     /// Called when the configuration of the topic has changed.
     func applyRules(of topic: TopicEntry) {
@@ -93,8 +93,8 @@ public final class HostedPartition {
 
     /// Applies the replica's role and epochs from the metadata.
     func apply(_ assignment: ReplicaAssignment) -> RoleChange {
-        let change = replica.apply(assignment, now: resources.nowMs, into: &resources.outcomes.acknowledgements)
-        if change == .role { traffic = TrafficMeter(now: resources.nowMs) }
+        let change = replica.apply(assignment, now: resources.loop.now, into: &resources.outcomes.acknowledgements)
+        if change == .role { traffic = TrafficMeter(now: resources.loop.now) }
         resources.loop.requestTick()
         return change
     }

@@ -73,7 +73,7 @@ public struct MirrorAppender {
             guard batch.header.lastOffset < MirrorEnd.offsetLimit else { throw .corrupt }
             try stage(batch, &bytes)
             timestamp = batch.header.maxTimestamp
-            hosted.traffic.add(bytes: batch.bytes.count, now: hosted.resources.nowMs)
+            hosted.traffic.add(bytes: batch.bytes.count, now: hosted.resources.loop.now)
             hosted.metrics.appended(messages: Int64(max(batch.header.recordCount, 0)), bytes: batch.bytes.count)
         }
     }
@@ -97,7 +97,7 @@ public struct MirrorAppender {
             return
         }
         try abortTransactions(before: first - 1) { bytes throws(FollowRefusal) in
-            try stage(own(MirrorEndMarker.batch(timestamp: resources.loop.wallClockMs), at: first - 1), &bytes)
+            try stage(own(MirrorEndMarker.batch(timestamp: resources.loop.wallTime.timestamp), at: first - 1), &bytes)
         }
     }
 
@@ -121,7 +121,7 @@ public struct MirrorAppender {
         defer { if bytes > 0 { resources.disk.stage(hosted, bytes: bytes) } }
         for producer in log.openTransactions where log.logEndOffset < limit {
             let marker = EndTransactionMarker(.abort, coordinatorEpoch: max(producer.coordinatorEpoch, 0)).batch(
-                producerId: producer.id, producerEpoch: producer.epoch, timestamp: resources.loop.wallClockMs)
+                producerId: producer.id, producerEpoch: producer.epoch, timestamp: resources.loop.wallTime.timestamp)
             try stage(own(marker, at: log.logEndOffset), &bytes)
         }
         try rest(&bytes)
@@ -139,7 +139,7 @@ public struct MirrorAppender {
         }
         while header.baseOffset - log.logEndOffset > step { try stage(emptyBatch(at: log.logEndOffset + step), &bytes) }
         switch log.append(
-            batch, leaderEpoch: hosted.replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .mirror)
+            batch, leaderEpoch: hosted.replica.leaderEpoch, now: resources.loop.wallTime, origin: .mirror)
         {
         case .appended:
             hosted.replica.appended(endOffset: log.logEndOffset, bytes: batch.bytes.count, token: nil)

@@ -58,7 +58,7 @@ public struct PartitionAppender {
         if options.followsRefusedBatch || !resources.refusedBatches.isEmpty {
             if let refusal = refuseIfOvertaking(records, options: options) { return refusal }
         }
-        let now = resources.loop.wallClockMs
+        let now = resources.loop.wallTime
         if let prepared = options.prepared { return append(records, prepared, options, index: index, now: now) }
         let verifier = BatchVerifier(
             rules: hosted.rules.verification, produceVersion: options.version, now: now, scratch: resources.codecs)
@@ -132,7 +132,7 @@ public struct PartitionAppender {
     @inline(never)
     private func append(
         _ records: UnsafeMutableRawBufferPointer, _ prepared: PreparedBatch, _ options: ProduceOptions, index: Int32,
-        now: Int64
+        now: WallTime
     ) -> ProducedPartition {
         switch prepared.outcome {
         case .rejected(let rejection): return rejected(rejection, bytes: records.count, index: index)
@@ -144,7 +144,7 @@ public struct PartitionAppender {
             }
             // Batches that were prepared later may have been appended meanwhile.
             if hosted.rules.verification.timestampType == .logAppendTime {
-                facts.stamp = TimestampStamp(type: .logAppendTime, maxTimestamp: now)
+                facts.stamp = TimestampStamp(type: .logAppendTime, maxTimestamp: now.timestamp)
             }
             return stage(StorableBatch(memory, facts), options, index: index, now: now)
         }
@@ -152,7 +152,7 @@ public struct PartitionAppender {
 
     @inline(__always)
     private func stage(
-        _ batch: StorableBatch, _ options: ProduceOptions, index: Int32, now: Int64
+        _ batch: StorableBatch, _ options: ProduceOptions, index: Int32, now: WallTime
     ) -> ProducedPartition {
         var produced = ProducedPartition(index: index)
         produced.logStartOffset = hosted.log.logStartOffset
@@ -188,7 +188,7 @@ public struct PartitionAppender {
     ) {
         hosted.replica.appended(endOffset: appended.lastOffset + 1, bytes: bytes, token: token, level: level)
         hosted.metrics.appended(messages: appended.lastOffset - appended.baseOffset + 1, bytes: bytes)
-        hosted.traffic.add(bytes: bytes, now: resources.nowMs)
+        hosted.traffic.add(bytes: bytes, now: resources.loop.now)
         resources.disk.stage(hosted, bytes: bytes)
     }
 
@@ -235,7 +235,7 @@ public struct PartitionAppender {
         let memory = resources.outcomes.allocate(batch.count)
         batch.withUnsafeBytes { memory.copyMemory(from: $0) }
         let outcome = hosted.log.append(
-            memory, leaderEpoch: hosted.replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .coordinator)
+            memory, leaderEpoch: hosted.replica.leaderEpoch, now: resources.loop.wallTime, origin: .coordinator)
         guard case .appended(let appended) = outcome else { return false }
         staged(appended, bytes: batch.count, token, .allInSync)
         return true

@@ -86,7 +86,7 @@ public struct PartitionFollower {
                 throw .corrupt
             }
             switch log.append(
-                batch, leaderEpoch: replica.leaderEpoch, now: resources.loop.wallClockMs, origin: .replication)
+                batch, leaderEpoch: replica.leaderEpoch, now: resources.loop.wallTime, origin: .replication)
             {
             case .appended where PlantedBug.followerAppendsAfterRevert.isOn:
                 resources.disk.stage(hosted, bytes: batch.bytes.count)

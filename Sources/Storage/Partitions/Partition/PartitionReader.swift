@@ -7,6 +7,7 @@ import MartletLogStorage
 import MartletLogging
 import MartletRecords
 import MartletReplication
+import MartletRuntime
 
 extension HostedPartition {
     /// Begins one look at the partition for a fetch.
@@ -172,8 +173,8 @@ public struct PartitionReader {
     private func recordProgress(of follower: NodeID, offset: Int64) {
         let resources = hosted.resources
         hosted.replica.followerFetched(
-            follower, options.replicaEpoch, from: offset, logStartOffset: wanted.logStartOffset, now: resources.nowMs,
-            into: &resources.outcomes.acknowledgements)
+            follower, options.replicaEpoch, from: offset, logStartOffset: wanted.logStartOffset,
+            now: resources.loop.now, into: &resources.outcomes.acknowledgements)
         if hosted.replica.hasInSyncCandidate { resources.outcomes.changing.append(hosted) }
     }
 
@@ -296,7 +297,7 @@ public struct PartitionReader {
     /// Counts the records as traffic or for a throttle, and lists the aborted transactions among them.
     private func accountForRecords(in fetched: inout FetchedPartition, upTo end: Int64) {
         if follower == nil {
-            hosted.traffic.add(bytes: fetched.byteCount, now: hosted.resources.nowMs)
+            hosted.traffic.add(bytes: fetched.byteCount, now: hosted.resources.loop.now)
         } else {
             ReplicationThrottle(hosted: hosted).sent(fetched.byteCount)
         }

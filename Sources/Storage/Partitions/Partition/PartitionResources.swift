@@ -60,9 +60,6 @@ final class PartitionResources {
     private static let log = Logger(label: "log")
     var log: Logger { PartitionResources.log }
 
-    /// The monotonic clock, in milliseconds.
-    var nowMs: Int64 { loop.now.nanoseconds / 1_000_000 }
-
     func directoryManager(of directory: DirectoryIndex) -> LogDirectoryManager { directoryManagers[directory.rawValue] }
 
     /// Sends the directory managers the offsets of logs that have changed since the last report.

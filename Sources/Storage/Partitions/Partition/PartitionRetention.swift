@@ -33,7 +33,7 @@ public struct PartitionRetention {
     func enforce(_ scope: RetentionScope = .all) {
         if log.postponesRetention { return hosted.beginning.postpone(scope) }
         guard scope == .all else { return deleteSegments(scope) }
-        hosted.consult(log.confirmTimes(now: resources.loop.expiryClockMs)) { _ in deleteSegments(scope) }
+        hosted.consult(log.confirmTimes(now: resources.loop.expiryTime)) { _ in deleteSegments(scope) }
     }
 
     /// A sync, a compaction or a truncation of the log has ended.
@@ -45,7 +45,7 @@ public struct PartitionRetention {
         if log.retainedOffset != nil, hosted.beginning.checkAfterUpload != .all {
             hosted.beginning.checkAfterUpload = scope
         }
-        let now = resources.loop.expiryClockMs
+        let now = resources.loop.expiryTime
         let replica = hosted.replica
         let deletion = log.enforceRetention(
             now: now, highWatermark: replica.highWatermark, scope: scope,

@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// The operations that temporarily interrupt a partition's normal work.
 struct PartitionStatus {
     /// Whether its offsets have changed since they were last reported for the checkpoint files.
@@ -16,8 +18,8 @@ struct PartitionStatus {
     var isTruncatingForRecovery = false
     /// Whether an upload copies the whole log, which must not be compacted meanwhile.
     var isCompactionPaused = false
-    /// When the last full copy to the bucket has ended, in milliseconds since 1970.
-    var fullCopyEndTime = Int64.min
+    /// When the last full copy to the bucket has ended.
+    var fullCopyEndTime = WallTime.distantPast
     var reassignment = ReassignmentPhase.none
     /// How many truncations of the log have begun.
     var truncations = 0

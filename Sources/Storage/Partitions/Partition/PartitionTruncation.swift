@@ -68,7 +68,7 @@ final class PartitionTruncation {
         case .beginning(let offset): restart(at: offset)
         case .endOfTier: restartAtEndOfTier()
         case .repaired(let repair):
-            guard let replacement = log.beginReplacement(by: repair, now: resources.loop.wallClockMs) else {
+            guard let replacement = log.beginReplacement(by: repair, now: resources.loop.wallTime) else {
                 return completion(false)
             }
             prepare(replacement)
@@ -96,7 +96,7 @@ final class PartitionTruncation {
     }
 
     private func truncate(at cut: LogCut) {
-        var truncation = log.beginTruncation(at: cut, now: resources.loop.wallClockMs)
+        var truncation = log.beginTruncation(at: cut, now: resources.loop.wallTime)
         if cut.end < hosted.replica.highWatermark {
             truncation.keepsCutRecords = true
             resources.log.error(
@@ -126,7 +126,7 @@ final class PartitionTruncation {
     }
 
     private func restart(at offset: Int64, after summary: LogSummary?) {
-        let truncation = log.beginRestart(at: offset, after: summary, now: resources.loop.wallClockMs)
+        let truncation = log.beginRestart(at: offset, after: summary, now: resources.loop.wallTime)
         hosted.beginning = LogBeginning(of: log)
         prepare(truncation)
     }

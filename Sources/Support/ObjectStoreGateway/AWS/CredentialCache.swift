@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletObjectStorage
 
 /// Keeps the credentials of a store, and decides when to fetch new ones.
@@ -12,28 +13,26 @@ import MartletObjectStorage
 final class CredentialCache {
     typealias Completion = (ObjectStoreResult<AWSCredentials>) -> Void
 
-    /// How long before their expiration credentials are renewed, in milliseconds. EC2 has the next ones by then.
-    static let renewalMargin: Int64 = 5 * 60_000
-    /// How often credentials without an expiration are fetched again, in milliseconds, since a file may have changed.
-    static let rereadInterval: Int64 = 5 * 60_000
-    /// The least time between two renewals, in milliseconds.
-    static let renewalBackoff: Int64 = 10_000
+    /// How long before their expiration credentials are renewed. EC2 has the next ones by then.
+    static let renewalMargin = Interval.seconds(5 * 60)
+    /// How often credentials without an expiration are fetched again, since a file may have changed.
+    static let rereadInterval = Interval.seconds(5 * 60)
+    /// The least time between two renewals.
+    static let renewalBackoff = Interval.seconds(10)
 
-    /// Times are in milliseconds since 1970.
     private struct Entry {
         let credentials: AWSCredentials
-        var renewalTime: Int64
-        let usableUntil: Int64
+        var renewalTime: WallTime
+        let usableUntil: WallTime
     }
 
-    private let now: () -> Int64
+    private let now: () -> WallTime
     private let fetch: (@escaping Completion) -> Void
     private var entry: Entry?
     private var isFetching = false
     private var waiting: [Completion] = []
 
-    /// - Parameter now: the time in milliseconds since 1970.
-    init(now: @escaping () -> Int64, fetch: @escaping (@escaping Completion) -> Void) {
+    init(now: @escaping () -> WallTime, fetch: @escaping (@escaping Completion) -> Void) {
         self.now = now
         self.fetch = fetch
     }
@@ -69,8 +68,9 @@ final class CredentialCache {
     }
 
     private func makeEntry(for credentials: AWSCredentials) -> Entry {
-        guard let expiration = credentials.expiration else {
-            return Entry(credentials: credentials, renewalTime: now() + Self.rereadInterval, usableUntil: .max)
+        guard let expiration = credentials.expiration.map(WallTime.init(timestamp:)) else {
+            return Entry(
+                credentials: credentials, renewalTime: now() + Self.rereadInterval, usableUntil: .distantFuture)
         }
         // Credentials that seem to have expired already are used too, and the server decides. Our clock may be wrong, and
         // during an outage of AWS the instance metadata keeps serving old credentials that S3 still accepts.

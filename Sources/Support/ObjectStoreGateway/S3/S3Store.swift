@@ -40,7 +40,7 @@ public final class S3Store: ObjectStore {
         self.bucket = bucket
         self.transport = transport
         credentialSource = source
-        credentials = CredentialCache(now: { eventLoop.wallClockMs }, fetch: fetcher.fetch)
+        credentials = CredentialCache(now: { eventLoop.wallTime }, fetch: fetcher.fetch)
     }
 
     public func put(_ bytes: [UInt8], at key: ObjectKey, completion: @escaping (ObjectStoreResult<Void>) -> Void) {
@@ -92,7 +92,8 @@ public final class S3Store: ObjectStore {
     }
 
     private func sign(_ request: SignatureV4.Request, body: [UInt8]?, with key: AWSCredentials) -> HTTPClientRequest {
-        let signature = SignatureV4(credentials: key, region: bucket.region, time: transport.eventLoop.wallClockMs)
+        let signature = SignatureV4(
+            credentials: key, region: bucket.region, time: transport.eventLoop.wallTime.timestamp)
         var signed = transport.remoteRequest(url: bucket.url(of: request), body: body)
         signed.method = request.method
         // If the first copy of an upload were stored and the second refused, the caller would believe that nothing exists.

@@ -140,8 +140,8 @@ public final class Simulation {
         martlet_set_simulation(Unmanaged.passUnretained(self).toOpaque(), now.nanoseconds, wallClock(of: current))
     }
 
-    /// Milliseconds since 1970, by a clock without an error.
-    public var wallClockMs: Int64 { (Simulation.wallClockBase + now.nanoseconds) / 1_000_000 }
+    /// The time by a wall clock without an error.
+    public var wallTime: WallTime { WallTime(timestamp: (Simulation.wallClockBase + now.nanoseconds) / 1_000_000) }
     private static let wallClockBase: Int64 = 1_800_000_000_000_000_000
 
     private func wallClock(of process: SimulatedProcess) -> Int64 {

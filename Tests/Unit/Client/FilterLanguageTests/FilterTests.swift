@@ -1,5 +1,7 @@
 import MartletBytes
+import MartletClocks
 import MartletRecords
+import MartletTestSupport
 import Testing
 
 @testable import MartletFilterLanguage
@@ -23,7 +25,7 @@ final class SampleRecord {
             }
         guard let view = try? RecordView(body: arena.copy(body)) else { preconditionFailure("the body is valid") }
         input = FilterInput(
-            partition: 2, offset: 17, timestamp: Self.nowMs - 60_000, key: FilterInput.Part(stored: keyBytes),
+            partition: 2, offset: 17, timestamp: Self.now.timestamp - 60_000, key: FilterInput.Part(stored: keyBytes),
             value: valuePart, headers: view.headers)
     }
 
@@ -38,10 +40,10 @@ final class SampleRecord {
     }
 
     /// 2026-01-01T00:00:00Z.
-    static let nowMs: Int64 = 1_767_225_600_000
+    static let now = WallTime(timestamp: 1_767_225_600_000)
 
     func verdict(of filter: String, limitsWork: Bool = true) throws -> FilterEvaluator.Verdict {
-        let evaluator = FilterEvaluator(try FilterExpression(filter, nowMs: Self.nowMs), limitsWork: limitsWork)
+        let evaluator = FilterEvaluator(try FilterExpression(filter, now: Self.now), limitsWork: limitsWork)
         return evaluator.evaluate(input)
     }
 }
@@ -186,7 +188,7 @@ final class SampleRecord {
 
     @Test func namesTheFieldsThatNoRecordHad() throws {
         let filter = "status == 'lost' && (totl > 1 || items.exists(i, i.parts[5] == i.sku) || headers['x-y'] == late)"
-        let evaluator = FilterEvaluator(try FilterExpression(filter, nowMs: 0), limitsWork: true)
+        let evaluator = FilterEvaluator(try FilterExpression(filter, now: 0), limitsWork: true)
         let other = SampleRecord(value: #"{"late": null}"#)
         withExtendedLifetime([order, other]) { records in
             for record in records { #expect(evaluator.evaluate(record.input) == .mismatch) }
@@ -224,7 +226,7 @@ final class SampleRecord {
     func pointsAtTheError(marked: String, message: String) throws {
         let parts = marked.unicodeScalars.split(omittingEmptySubsequences: false) { $0 == "«" || $0 == "»" }
         let error = try #require(throws: FilterError.self) {
-            try FilterExpression(parts.map(String.init).joined(), nowMs: 0)
+            try FilterExpression(parts.map(String.init).joined(), now: 0)
         }
         #expect(error.position == parts[0].count..<parts[0].count + parts[1].count)
         #expect(error.message.contains(message))
@@ -238,7 +240,7 @@ final class SampleRecord {
         (Array(repeating: "a.matches('b')", count: 9).joined(separator: "||"), "at most 8"),
     ])
     func refusesWhatIsTooLarge(filter: String, message: String) throws {
-        let error = try #require(throws: FilterError.self) { try FilterExpression(filter, nowMs: 0) }
+        let error = try #require(throws: FilterError.self) { try FilterExpression(filter, now: 0) }
         #expect(error.message.contains(message))
     }
 

@@ -1,5 +1,7 @@
 import MartletBytes
 import MartletClient
+import MartletClocks
+import MartletTestSupport
 import Testing
 
 @testable import MartletStreams
@@ -25,8 +27,8 @@ struct StoreModelTests {
         try PartitionStore(changelog: changelog, partition: 0, database: database).reset(now: 1_000)
         let changed = Changelog(topic: "c", topicID: "1", validityMs: validityMs, maximumRecordBytes: 100)
         let store = try PartitionStore(changelog: changed, partition: 0, database: database)
-        #expect(store.reasonToReset(now: expiresAfter) == nil)
-        #expect(store.reasonToReset(now: expiresAfter + 1) != nil)
+        #expect(store.reasonToReset(now: WallTime(timestamp: expiresAfter)) == nil)
+        #expect(store.reasonToReset(now: WallTime(timestamp: expiresAfter + 1)) != nil)
     }
 
     @Test func aRestorationThatOutlastsTheTombstonesFails() throws {
@@ -110,6 +112,6 @@ struct StoreModelTests {
 
         let later = Changelog(topic: "c", topicID: topicID, validityMs: 100, maximumRecordBytes: 100)
         let reopened = try PartitionStore(changelog: later, partition: 0, database: database)
-        #expect((reopened.reasonToReset(now: now) == nil) == isKept)
+        #expect((reopened.reasonToReset(now: WallTime(timestamp: now)) == nil) == isKept)
     }
 }

@@ -1,7 +1,9 @@
 import MartletBytes
+import MartletClocks
 import MartletEmbeddedStore
 import MartletFiles
 import MartletSimulatedDisk
+import MartletTestSupport
 import Testing
 
 @Suite struct EmbeddedStoreTests {
@@ -55,8 +57,9 @@ import Testing
         var store = try open(disk).store
         _ = try store.campaign(now: 0)
         for number in 1...5 as ClosedRange<Int64> {
-            #expect(try store.append([record("\(number)")], fencedBy: 1, now: number) == number - 1)
-            try store.snapshot([record("all")], now: number)
+            #expect(
+                try store.append([record("\(number)")], fencedBy: 1, now: WallTime(timestamp: number)) == number - 1)
+            try store.snapshot([record("all")], now: WallTime(timestamp: number))
         }
         #expect(
             try disk.list(directory) == [
@@ -78,10 +81,10 @@ import Testing
 
     @Test func snapshotsAreDueBySizeAndByTime() throws {
         var store = try open(disk, now: 1000).store
-        #expect(!store.wantsSnapshot(now: .max))
+        #expect(!store.wantsSnapshot(now: .distantFuture))
         _ = try store.append([record("a")], fencedBy: 0, now: 1000)
-        #expect(!store.wantsSnapshot(now: 1000 + EmbeddedStore.snapshotInterval - 1))
-        #expect(store.wantsSnapshot(now: 1000 + EmbeddedStore.snapshotInterval))
+        #expect(!store.wantsSnapshot(now: WallTime(timestamp: 1000 + EmbeddedStore.snapshotInterval - 1)))
+        #expect(store.wantsSnapshot(now: WallTime(timestamp: 1000 + EmbeddedStore.snapshotInterval)))
         let large = EncodedRecord(type: 1, version: 0, payload: [UInt8](repeating: 0, count: 10 << 20))
         _ = try store.append([large], fencedBy: 0, now: 1000)
         #expect(!store.wantsSnapshot(now: 1000))
@@ -89,7 +92,7 @@ import Testing
         #expect(store.wantsSnapshot(now: 1000))
         #expect(try open(disk, now: 1000).store.wantsSnapshot(now: 1000))
         try store.snapshot([record("a")], now: 2000)
-        #expect(!store.wantsSnapshot(now: 2000 + EmbeddedStore.snapshotInterval))
+        #expect(!store.wantsSnapshot(now: WallTime(timestamp: 2000 + EmbeddedStore.snapshotInterval)))
     }
 
     @Test func leftOversOfAnUnfinishedSnapshotGo() throws {

@@ -1,6 +1,8 @@
+import MartletClocks
 import MartletEmbeddedStore
 import MartletFiles
 import MartletSimulatedDisk
+import MartletTestSupport
 
 let directory = "/data/metadata"
 
@@ -15,15 +17,17 @@ func newDisk(seed: UInt64 = 1) throws -> SimulatedFileSystem {
     return disk
 }
 
-func open(_ disk: any FileSystem, now: Int64 = 0) throws(StoreError) -> (store: EmbeddedStore, contents: StoreContents)
-{
+func open(_ disk: any FileSystem, now: WallTime = 0) throws(StoreError) -> (
+    store: EmbeddedStore, contents: StoreContents
+) {
     try EmbeddedStore.open(directory, on: disk, now: now)
 }
 
 extension EmbeddedStore {
     /// Writes a snapshot of all appended records.
-    mutating func snapshot(_ records: [EncodedRecord], now: Int64) throws(StoreError) {
-        try write(Snapshot(endOffset: endOffset, controllerEpoch: controllerEpoch, time: now, records: records))
+    mutating func snapshot(_ records: [EncodedRecord], now: WallTime) throws(StoreError) {
+        try write(
+            Snapshot(endOffset: endOffset, controllerEpoch: controllerEpoch, time: now.timestamp, records: records))
     }
 }
 

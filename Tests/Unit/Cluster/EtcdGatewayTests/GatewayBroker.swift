@@ -3,6 +3,7 @@ import MartletEtcdStore
 import MartletHTTPClient
 import MartletMetadata
 import MartletRuntime
+import MartletTestSupport
 import Testing
 
 /// A metadata log over the gateway, its follower, and what it has proposed.
@@ -37,7 +38,7 @@ final class GatewayBroker {
     func store(_ values: [String], completion: @escaping () -> Void) {
         guard let value = values.first else { return completion() }
         let record = MetadataRecord.configuration(ConfigurationRecord(resource: .topic("t"), key: "k", value: value))
-        log.propose([record], behind: follower.newestEntry, now: eventLoop.wallClockMs) { [self] outcome in
+        log.propose([record], behind: follower.newestEntry, now: eventLoop.wallTime) { [self] outcome in
             switch outcome {
             case .overtaken: store(values, completion: completion)
             case .stored:

@@ -2,6 +2,7 @@ import MartletBytes
 import MartletEtcdStore
 import MartletMetadata
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// A broker is asked to recover the log while a response of the lost etcd, with one more entry, is on its way to it.

@@ -2,6 +2,7 @@ import MartletBytes
 import MartletFiles
 import MartletMetadata
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 @testable import MartletEtcdStore

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletEtcdStore
 import MartletMetadata
+import MartletTestSupport
 import Testing
 
 /// When etcd is nearly full, only what keeps the cluster running is proposed.

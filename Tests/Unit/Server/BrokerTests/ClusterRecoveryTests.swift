@@ -8,6 +8,7 @@ import MartletMetadata
 import MartletRuntime
 import MartletSimulatedDisk
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 @testable import MartletBroker

@@ -215,7 +215,7 @@ import Testing
         try client.createTopic(on: [1], settings: ["segment.ms": "1", "retention.bytes": "1"])
         // The first batch of a segment makes the log itself sync. Others may go to the write-ahead log.
         func produceInNewSegment(aheadMs: Int64) throws -> ErrorCode {
-            let options = KeyedOptions(timestamp: cluster.simulation.wallClockMs + aheadMs)
+            let options = KeyedOptions(timestamp: cluster.simulation.wallTime.timestamp + aheadMs)
             return try client.produce(batch: keyedBatch([Keyed("a", "1")], options), to: 1)
         }
         for aheadMs: Int64 in [10, 20] { #expect(try produceInNewSegment(aheadMs: aheadMs) == .none) }

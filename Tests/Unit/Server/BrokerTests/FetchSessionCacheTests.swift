@@ -1,13 +1,15 @@
 import MartletBytes
+import MartletClocks
 import MartletKafkaProtocol
 import MartletPartitions
+import MartletTestSupport
 import Testing
 
 @testable import MartletBroker
 @testable import MartletBrokerCore
 
 @Suite struct FetchSessionCacheTests {
-    private func open(_ cache: inout FetchSessionCache, now: Int64, isPrivileged: Bool = false) -> FetchContext? {
+    private func open(_ cache: inout FetchSessionCache, now: WallTime, isPrivileged: Bool = false) -> FetchContext? {
         var generator = SystemRandomNumberGenerator()
         return cache.open(usesTopicIDs: false, isPrivileged: isPrivileged, now: now, using: &generator)
     }
@@ -108,7 +110,9 @@ import Testing
     @Test func shardsDoNotGiveTheSameIds() {
         for shard in 0..<3 {
             var cache = FetchSessionCache(capacity: 1_000, shard: shard, shardCount: 3)
-            for now in 0..<100 { #expect(open(&cache, now: Int64(now)).map { Int($0.id) % 3 } == shard) }
+            for now in 0..<100 {
+                #expect(open(&cache, now: WallTime(timestamp: Int64(now))).map { Int($0.id) % 3 } == shard)
+            }
         }
     }
 }

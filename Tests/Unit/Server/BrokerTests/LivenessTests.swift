@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletClocks
+import MartletTestSupport
 import Testing
 
 @testable import MartletBroker
@@ -39,7 +40,7 @@ import Testing
     private final class Watcher {
         private var judge: LeaseExpiryMonitor
         var unfenced: [NodeID: BrokerEpoch] = [1: 10, 2: 20, 3: 30]
-        private(set) var now: Int64 = 0
+        private(set) var now: MonotonicTime = 0
 
         /// It has had responses for a whole lease.
         init(_ id: NodeID) {
@@ -49,7 +50,7 @@ import Testing
 
         /// - Returns: the brokers that have to be fenced.
         func look(alive: Set<NodeID>, after wait: Int64 = 500) -> [NodeID: BrokerEpoch] {
-            now += wait
+            now = now + .milliseconds(wait)
             return judge.update(alive: alive, unfenced: unfenced, now: now)
         }
     }
@@ -81,7 +82,7 @@ import Testing
 
     @Test func theNextBrokerStepsInWhenWorkIsUndone() {
         var scheduler = MaintenanceScheduler(nodeID: 3)
-        let looks: [(isUndone: Bool, active: [NodeID], now: Int64, isDue: Bool)] = [
+        let looks: [(isUndone: Bool, active: [NodeID], now: MonotonicTime, isDue: Bool)] = [
             (true, [1, 2, 3], 0, false), (true, [1, 2, 3], 1_900, false), (true, [1, 2, 3], 2_000, true),
             (false, [1, 2, 3], 2_100, false), (true, [1, 2, 3], 2_200, false), (true, [2, 3], 3_200, true),
             // It is fenced.

@@ -18,7 +18,7 @@ import Testing
     }
 
     private func produce(_ records: Keyed...) throws {
-        let options = KeyedOptions(timestamp: cluster.simulation.wallClockMs)
+        let options = KeyedOptions(timestamp: cluster.simulation.wallTime.timestamp)
         #expect(try client.produce(batch: keyedBatch(records, options), to: 1) == .none)
     }
 

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletMetadata
 import Testing
 
@@ -112,7 +113,7 @@ private final class ScriptedLog: MetadataLog {
     }
 
     func propose(
-        _ records: [MetadataRecord], behind predecessor: ProposalID, now: Int64,
+        _ records: [MetadataRecord], behind predecessor: ProposalID, now: WallTime,
         completion: @escaping (ProposalOutcome) -> Void
     ) {
         #expect(predecessor == id(count), "decided over an old image")
@@ -146,13 +147,15 @@ private final class ScriptedLog: MetadataLog {
     }
 
     func eraseHistory(
-        before offset: Int64, keeping image: ClusterImage, now: Int64, completion: @escaping (String?) -> Void
+        before offset: Int64, keeping image: ClusterImage, now: WallTime, completion: @escaping (String?) -> Void
     ) {
         erasures.append(offset)
         completion(erasureProblem)
     }
 
-    func wantsSnapshot(now: Int64) -> Bool { false }
-    func writeSnapshot(of image: ClusterImage, now: Int64, completion: @escaping (String?) -> Void) { completion(nil) }
-    func close(now: Int64, completion: @escaping (String?) -> Void) { completion(nil) }
+    func wantsSnapshot(now: WallTime) -> Bool { false }
+    func writeSnapshot(of image: ClusterImage, now: WallTime, completion: @escaping (String?) -> Void) {
+        completion(nil)
+    }
+    func close(now: WallTime, completion: @escaping (String?) -> Void) { completion(nil) }
 }

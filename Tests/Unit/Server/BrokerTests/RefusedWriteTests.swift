@@ -1,6 +1,7 @@
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
+import MartletTestSupport
 import Testing
 
 @testable import MartletBrokerCore

@@ -3,6 +3,7 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLogging
 import MartletRuntime
+import MartletTestSupport
 import Testing
 
 @testable import MartletBroker
@@ -23,7 +24,9 @@ import Testing
 
     @Test func aClientThatTriesAgainIsOneLineInTenMinutes() {
         var clients = clients()
-        for second in 0..<600 { clients.warn(of: client(.sasl), at: Int64(second) * 1_000) }
+        for second in 0..<600 {
+            clients.warn(of: client(.sasl), at: MonotonicTime(milliseconds: Int64(second) * 1_000))
+        }
         #expect(
             lines.all == [
                 "WARNING broker: a client wants to authenticate with SASL on a listener without it address=10.0.0.7 "

@@ -1,5 +1,7 @@
 import MartletBytes
+import MartletClocks
 import MartletKafkaProtocol
+import MartletTestSupport
 import Testing
 
 @testable import MartletCoordination
@@ -9,7 +11,7 @@ import Testing
         CounterMachine(), limits: { CoordinatorLimits(record: 4, decision: 3 * 34) }, ids: { .zero })
 
     private func at(_ milliseconds: Int64) -> CoordinatorTime {
-        CoordinatorTime(clock: milliseconds, wall: milliseconds)
+        CoordinatorTime(clock: MonotonicTime(milliseconds: milliseconds), wall: WallTime(timestamp: milliseconds))
     }
 
     private func call(_ command: CounterMachine.Command, _ number: UInt64, at moment: Int64 = 0) {

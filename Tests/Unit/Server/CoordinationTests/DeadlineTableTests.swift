@@ -1,3 +1,5 @@
+import MartletClocks
+import MartletTestSupport
 import Testing
 
 @testable import MartletCoordination
@@ -5,7 +7,9 @@ import Testing
 @Suite struct DeadlineTableTests {
     @Test func deadlinesComeInTheirOrder() {
         var table = DeadlineTable<String>()
-        for (name, deadline) in [("c", Int64(30)), ("a", 10), ("b", 20)] { table.set(name, deadline) }
+        for (name, deadline) in [("c", MonotonicTime(milliseconds: 30)), ("a", 10), ("b", 20)] {
+            table.set(name, deadline)
+        }
         #expect(table.next == 10)
         #expect(table.pop(at: 9) == nil)
         #expect(table.pop(at: 25) == "a")
@@ -33,11 +37,11 @@ import Testing
     @Test func settingAndCancellingForeverKeepsItSmall() {
         var table = DeadlineTable<Int>()
         for round in 0..<10_000 {
-            table.set(1, Int64(1_000_000 - round))
-            table.set(2, Int64(2_000_000 + round))
+            table.set(1, MonotonicTime(milliseconds: Int64(1_000_000 - round)))
+            table.set(2, MonotonicTime(milliseconds: Int64(2_000_000 + round)))
             table.cancel(1)
         }
         #expect(table.heapSize < 200)
-        #expect(table.pop(at: .max) == 2)
+        #expect(table.pop(at: .distantFuture) == 2)
     }
 }

@@ -1,4 +1,6 @@
+import MartletClocks
 import MartletQuotas
+import MartletTestSupport
 import Testing
 
 /// The measures of several shards, and their limits.
@@ -8,7 +10,7 @@ import Testing
     @Test func shardsThatTellEachOtherMeasureTheSame() {
         var shards = (0..<3).map { _ in QuotaUsage<String>(window: window, reports: true) }
         for step in 0..<30 {
-            _ = shards[step % 3].record(100, of: "c", limit: 1_000, now: Int64(step) * 10)
+            _ = shards[step % 3].record(100, of: "c", limit: 1_000, now: MonotonicTime(milliseconds: Int64(step) * 10))
         }
         // Before the first reports, each shard knows only its own third.
         #expect(shards.indices.allSatisfy { (96...100).contains(shards[$0].measures(now: 300)[0].rate) })
@@ -36,7 +38,7 @@ import Testing
     @Test func measuresAreBoundedAndThoseThatRestGoFirst() {
         var usage = QuotaUsage<Int>(window: window, capacity: 100)
         for key in 0..<10_000 {
-            _ = usage.record(1, of: key, limit: 1, now: Int64(key))
+            _ = usage.record(1, of: key, limit: 1, now: MonotonicTime(milliseconds: Int64(key)))
             #expect(usage.count <= 100)
         }
         let kept = usage.measures(now: 10_000).map(\.key)

@@ -1,4 +1,6 @@
+import MartletClocks
 import MartletQuotas
+import MartletTestSupport
 import Testing
 
 /// The arithmetic of Kafka's `Rate` over samples.
@@ -29,7 +31,7 @@ import Testing
 
     @Test func theWindowBeginsWithItsOldestSample() {
         var sensor = RateSensor()
-        for second in Int64(0)...20 { sensor.record(10, now: second * 1_000, window) }
+        for second in Int64(0)...20 { sensor.record(10, now: MonotonicTime(milliseconds: second * 1_000), window) }
         // The samples of seconds 9 to 20. The first of them began 11 seconds ago and no longer counts.
         #expect(sensor.rate(now: 20_500, window) == 110 / 10.5)
         // A second later another sample no longer counts.
@@ -63,9 +65,9 @@ import Testing
         var sensor = RateSensor()
         var (now, used) = (Int64(0), 0.0)
         while now < 60_000 {
-            sensor.record(1_000, now: now, window)
+            sensor.record(1_000, now: MonotonicTime(milliseconds: now), window)
             used += 1_000
-            now += max(sensor.throttleMs(above: 10_000, now: now, window), 10)
+            now += max(sensor.throttleMs(above: 10_000, now: MonotonicTime(milliseconds: now), window), 10)
         }
         // The use of a whole window at once, and then the limit.
         #expect(used <= 10_000 * 60 + 10_000 * 11)

@@ -1,5 +1,7 @@
 import MartletBytes
+import MartletClocks
 import MartletQuotas
+import MartletTestSupport
 import Testing
 
 /// The budget for creating and deleting partitions.
@@ -67,12 +69,12 @@ import Testing
 
     @Test func othersHaveBudgetsOfTheirOwnAndTheirNumberIsBounded() {
         var quotas = MutationQuotas(window: window, capacity: 8)
-        var now: Int64 = 0
+        var now: MonotonicTime = 0
         let spent = ["c0", "c1", "c2", "c3", "c4", "c5", "c6", "c7", "c7", "new", "c0", "c7"].map { (name: Name) in
             let own = ClientQuota(key: QuotaKey(.controllerMutation, user: nil, clientID: name), limit: 1)
             var budget = quotas.budget(own, isStrict: true, now: now)
             defer { quotas.settle(budget, now: now) }
-            now += 1
+            now = now + .milliseconds(1)
             return budget.permits(12)
         }
         // The budget that was unused for longest is dropped to make space for another one.

@@ -4,6 +4,7 @@ import MartletFiles
 import MartletLogStorage
 import MartletSimulatedDisk
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 @Suite struct SyncRoundsTests {

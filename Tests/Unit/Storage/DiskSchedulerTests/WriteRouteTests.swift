@@ -6,6 +6,7 @@ import MartletRecords
 import MartletRuntime
 import MartletSimulatedDisk
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 @testable import MartletDiskScheduler

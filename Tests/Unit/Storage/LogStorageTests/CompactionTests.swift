@@ -1,9 +1,11 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 struct CompactionTests {
@@ -90,19 +92,19 @@ struct CompactionTests {
         try harness.append([Keyed("a", "1"), Keyed("b", "1")])
         try harness.append([Keyed("a", nil)])
         try harness.roll()
-        harness.now += 10
+        harness.now.timestamp += 10
         try harness.compact()
         let kept = try harness.batches().first { $0.records.first?.key == "a" }
         #expect(kept?.records == [Stored(offset: 2, key: "a", value: nil, timestamp: 1_700_000_000_000)])
-        #expect(kept?.header.deleteHorizon == harness.now + 1000)
-        let horizon = harness.now + 1000
+        #expect(kept?.header.deleteHorizon == harness.now.timestamp + 1000)
+        let horizon = harness.now.timestamp + 1000
         // Another pass does not move the horizon, nor the time of the record.
-        harness.now += 999
+        harness.now.timestamp += 999
         try harness.roll()
         try harness.compact()
         #expect(try harness.batches().first { $0.records.first?.key == "a" }?.header.deleteHorizon == horizon)
         #expect(try harness.records().first { $0.key == "a" }?.timestamp == 1_700_000_000_000)
-        harness.now += 1
+        harness.now.timestamp += 1
         try harness.roll()
         try harness.compact()
         #expect(try harness.records().map(\.description) == ["1:b=1"])
@@ -252,7 +254,7 @@ extension CompactionTests {
         var asked = 0
         host.onInstall = { [harness] in
             asked += 1
-            #expect(harness.log.enforceRetention(now: .max, highWatermark: harness.log.logEndOffset) == nil)
+            #expect(harness.log.enforceRetention(now: .distantFuture, highWatermark: harness.log.logEndOffset) == nil)
         }
         try harness.append([Keyed("k0", "2"), Keyed("k1", "2")], KeyedOptions(timestamp: 10))
         try harness.roll()

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -37,7 +38,7 @@ struct CompactionTransactionTests {
 
     /// One pass over everything, with another record of the producers that are to be forgotten.
     private func pass(after milliseconds: Int64 = 0) throws {
-        harness.now += milliseconds
+        harness.now.timestamp += milliseconds
         try harness.roll()
         try harness.compact()
     }
@@ -81,7 +82,7 @@ struct CompactionTransactionTests {
         #expect(aborted().map(\.firstOffset) == [0, 2])
         try pass()
         #expect(aborted().map(\.firstOffset) == [2])
-        #expect(try markers().map(\.header.deleteHorizon) == [harness.now + 1000, nil])
+        #expect(try markers().map(\.header.deleteHorizon) == [harness.now.timestamp + 1000, nil])
         try pass(after: 999)
         #expect(try markers().count == 2)
         try pass(after: 1)
@@ -97,7 +98,7 @@ struct CompactionTransactionTests {
         #expect(try harness.table() == ["a": "2"])
         #expect(try markers().map(\.header.deleteHorizon) == [nil])
         try pass()
-        #expect(try markers().map(\.header.deleteHorizon) == [harness.now + 1000])
+        #expect(try markers().map(\.header.deleteHorizon) == [harness.now.timestamp + 1000])
         try pass(after: 1000)
         #expect(try markers().isEmpty)
     }

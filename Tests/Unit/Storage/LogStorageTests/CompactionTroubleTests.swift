@@ -1,9 +1,11 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// Damage, full disks, crashes at every call, and readers that are under way.
@@ -226,7 +228,7 @@ struct CompactionTroubleTests {
         harness.log.closeIdleFiles()
         #expect(try committed(harness) == before)
         #expect(try harness.compact() == nil)
-        #expect(harness.log.enforceRetention(now: .max, highWatermark: harness.log.logEndOffset) == nil)
+        #expect(harness.log.enforceRetention(now: .distantFuture, highWatermark: harness.log.logEndOffset) == nil)
         try harness.reopen(cleanly: true)
         #expect(harness.events.contains(.swapCompleted(baseOffset: 0)))
         #expect(try committed(harness) == before)

@@ -1,10 +1,12 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 struct DiskTroubleTests {
@@ -167,7 +169,7 @@ struct DiskTroubleTests {
         #expect(harness.log.failure != nil)
         #expect(try harness.append(Batch()).error == .storage)
         #expect(try harness.offsets() == [0...0])
-        #expect(harness.log.takeSync(now: .max) == nil)
+        #expect(harness.log.takeSync(now: .distantFuture) == nil)
         #expect(harness.log.close() == nil)
         try harness.reopen(cleanly: false, recoveryPoint: 1)
         #expect(try harness.append(Batch()).baseOffset == 1)
@@ -179,7 +181,7 @@ struct DiskTroubleTests {
         #expect(throws: FileError.self) { try harness.append(Batch()) }
         #expect(harness.log.failure != nil)
         #expect(harness.log.syncedOffset == 1 && harness.log.writtenOffset == 2)
-        #expect(harness.log.takeSync(now: .max) == nil)
+        #expect(harness.log.takeSync(now: .distantFuture) == nil)
         #expect(try harness.append(Batch()).error == .storage)
     }
 

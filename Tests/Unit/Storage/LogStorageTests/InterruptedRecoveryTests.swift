@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -69,7 +70,7 @@ struct InterruptedRecoveryTests {
             try disk.syncDirectory("/")
             try harness.append([Keyed("k", "v")], KeyedOptions(producer: (8, 0, 0), isTransactional: true))
             let marker = EndTransactionMarker(.abort, coordinatorEpoch: 0)
-                .batch(producerId: 8, producerEpoch: 0, timestamp: harness.now)
+                .batch(producerId: 8, producerEpoch: 0, timestamp: harness.now.timestamp)
             try harness.append(marker.all.bytes, origin: .coordinator, sync: false)
             let after = disk.crash(using: &generator, isJournaled: true)
             let reopened = try LogHarness(after, "/t-0", configuration: .small, afterCrashWith: 1)

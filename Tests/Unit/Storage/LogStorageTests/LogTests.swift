@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -205,9 +206,9 @@ struct LogTests {
         try harness.append(Batch())
         #expect(harness.log.syncedOffset == 10)
         try harness.append(Batch())
-        harness.now += 499
+        harness.now.timestamp += 499
         #expect(harness.log.takeSync(now: harness.now) == nil)
-        harness.now += 1
+        harness.now.timestamp += 1
         try harness.log.syncDue(now: harness.now)
         #expect(harness.log.syncedOffset == 11)
     }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletSimulatedDisk
@@ -20,7 +21,7 @@ struct MissingTimestampTests {
         configuration.retentionMs = Self.hour
         configuration.segmentMs = .max
         harness = try LogHarness(RealFileSystem(), directory.path + "/t-0", configuration: configuration)
-        harness.now = try #require(try harness.fileSystem.status(harness.directory)).modified
+        harness.now.timestamp = try #require(try harness.fileSystem.status(harness.directory)).modified
     }
 
     /// Each batch gets an index entry, so that a recovery reads only the last one.
@@ -29,7 +30,7 @@ struct MissingTimestampTests {
         if reopens { try harness.reopen() }
     }
 
-    private func expires(at now: Int64) -> Bool {
+    private func expires(at now: WallTime) -> Bool {
         harness.settle(harness.log.confirmTimes(now: now))
         return harness.log.enforceRetention(now: now, highWatermark: harness.log.logEndOffset) != nil
     }
@@ -37,8 +38,8 @@ struct MissingTimestampTests {
     @Test(arguments: segments, [false, true])
     func retentionCountsFromTheLastWrite(timestamps: [Int64], reopens: Bool) throws {
         try append(timestamps, thenReopening: reopens)
-        #expect(!expires(at: harness.now + Self.hour / 2))
-        #expect(expires(at: harness.now + 2 * Self.hour))
+        #expect(!expires(at: harness.now + .milliseconds(Self.hour / 2)))
+        #expect(expires(at: harness.now + .milliseconds(2 * Self.hour)))
     }
 
     @Test(arguments: [false, true])
@@ -51,9 +52,10 @@ struct MissingTimestampTests {
     @Test(arguments: segments, [false, true])
     func aSearchForOldRecordsStopsAtThem(timestamps: [Int64], reopens: Bool) throws {
         try append(timestamps, thenReopening: reopens)
-        let found = try #require(harness.settle(harness.log.firstOffset(notOlderThan: harness.now - Self.hour)))
+        let found = try #require(
+            harness.settle(harness.log.firstOffset(notOlderThan: harness.now.timestamp - Self.hour)))
         #expect(timestamps.firstIndex(of: -1) == Int(found.offset))
-        #expect(harness.settle(harness.log.firstOffset(notOlderThan: harness.now + Self.hour)) == nil)
+        #expect(harness.settle(harness.log.firstOffset(notOlderThan: harness.now.timestamp + Self.hour)) == nil)
     }
 
     @Test func theirProducerExpiresOnlyAfterASilence() throws {
@@ -62,7 +64,7 @@ struct MissingTimestampTests {
         harness.log.expireProducers(now: harness.now, after: Self.hour)
         try harness.append(batch)
         #expect(harness.log.logEndOffset == 1)
-        harness.log.expireProducers(now: harness.now + Self.hour, after: Self.hour)
+        harness.log.expireProducers(now: harness.now + .milliseconds(Self.hour), after: Self.hour)
         #expect(harness.log.producerCount == 0)
     }
 }

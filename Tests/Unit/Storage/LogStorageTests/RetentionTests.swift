@@ -1,8 +1,10 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletSimulatedDisk
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 struct RetentionTests {
@@ -142,7 +144,7 @@ struct RetentionTests {
         #expect(!harness.log.deleteRecords(before: 101))
         #expect(harness.log.deleteRecords(before: 55))
         #expect(harness.log.logStartOffset == 55)
-        let deletion = try #require(harness.log.enforceRetention(now: .max, highWatermark: 100))
+        let deletion = try #require(harness.log.enforceRetention(now: .distantFuture, highWatermark: 100))
         #expect(deletion.segments.allSatisfy { $0.reason == .startOffset && $0.nextOffset <= 55 })
         #expect(harness.log.logStartOffset == 55)
         #expect(harness.log.firstSegmentOffset <= 55 && harness.log.firstSegmentOffset > 0)
@@ -157,9 +159,9 @@ struct RetentionTests {
         configure {
             $0.cleanupPolicy = .compact; $0.retentionBytes = 0; $0.retentionMs = 0
         }
-        #expect(harness.log.enforceRetention(now: .max, highWatermark: 100) == nil)
+        #expect(harness.log.enforceRetention(now: .distantFuture, highWatermark: 100) == nil)
         configure { $0.cleanupPolicy = [.compact, .delete] }
-        #expect(harness.log.enforceRetention(now: .max, highWatermark: 100) != nil)
+        #expect(harness.log.enforceRetention(now: .distantFuture, highWatermark: 100) != nil)
     }
 
     @Test func leaderEpochsGoWithTheirRecords() throws {

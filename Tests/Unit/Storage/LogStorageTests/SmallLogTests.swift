@@ -3,6 +3,7 @@ import MartletFiles
 import MartletLogStorage
 import MartletSimulatedDisk
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// What a log with a few records costs, and how many of them are recovered together.

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -21,7 +22,7 @@ final class LogHarness {
     var configuration: LogConfiguration
     var log: Log
     var events: [LogEvent] = []
-    var now: Int64 = 1_700_000_000_000
+    var now = WallTime(timestamp: 1_700_000_000_000)
 
     init(
         _ fileSystem: any FileSystem, _ directory: String, configuration: LogConfiguration = LogConfiguration(),

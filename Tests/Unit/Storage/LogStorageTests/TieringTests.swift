@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletRecords
 import MartletSimulator
@@ -23,7 +24,7 @@ import Testing
     }
 
     private func tier(_ offsets: Range<Int64>) -> RemoteTier {
-        RemoteTier(offsets: offsets, maxTimestamp: leader.now, durableEnd: offsets.upperBound)
+        RemoteTier(offsets: offsets, maxTimestamp: leader.now.timestamp, durableEnd: offsets.upperBound)
     }
 
     private func checkKnowsOfRemoteRecords(_ log: Log) {
@@ -59,7 +60,9 @@ import Testing
         configuration.localRetention = LocalRetention(ms: 1_000, bytes: -1)
         configuration.segmentBytes = Batch(count: 5).bytes.count
         let replica = try LogHarness(RealFileSystem(), "\(folder.path)/replica", configuration: configuration)
-        for ageMs: Int64 in [2_000, 0, 0] { try replica.append(Batch(count: 5, timestamp: replica.now - ageMs)) }
+        for ageMs: Int64 in [2_000, 0, 0] {
+            try replica.append(Batch(count: 5, timestamp: replica.now.timestamp - ageMs))
+        }
         replica.log.cleanedOffset = cleanedOffset
         replica.log.setTier(tier(0..<15))
         _ = replica.log.enforceRetention(now: replica.now, highWatermark: 15)

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletSimulatedDisk
@@ -237,7 +238,7 @@ private final class LoggedHarness {
     @Test func retentionWaitsForTheSync() throws {
         let logged = try LoggedHarness()
         logged.log.writeConfirmed(try logged.buffer())
-        let later = logged.harness.now + 30 * 86_400_000
+        let later = logged.harness.now + .milliseconds(30 * 86_400_000)
         #expect(logged.log.enforceRetention(now: later, highWatermark: 2) == nil && logged.log.awaitsSync)
         try logged.sync()
         #expect(logged.log.enforceRetention(now: later, highWatermark: 2) != nil)

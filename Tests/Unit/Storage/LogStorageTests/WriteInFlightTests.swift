@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -53,7 +54,9 @@ import Testing
         (options.producer, options.isTransactional) = ((7, 0, 0), true)
         try harness.append([Keyed("a", "aborted")], options)
         let marker = EndTransactionMarker(.abort, coordinatorEpoch: 0)
-        stage(marker.batch(producerId: 7, producerEpoch: 0, timestamp: harness.now + 1).all.bytes, origin: .coordinator)
+        stage(
+            marker.batch(producerId: 7, producerEpoch: 0, timestamp: harness.now.timestamp + 1).all.bytes,
+            origin: .coordinator)
         stageRoll()
         try complete(log.takeOwnedWrite())
         #expect(try harness.content(firstTimeIndex).isEmpty)

@@ -7,6 +7,7 @@ import MartletMetadata
 import MartletRecords
 import MartletReplication
 import MartletRuntime
+import MartletTestSupport
 
 @testable import MartletPartitions
 

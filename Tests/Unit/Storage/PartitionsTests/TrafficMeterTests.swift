@@ -1,3 +1,5 @@
+import MartletClocks
+import MartletTestSupport
 import Testing
 
 @testable import MartletPartitions
@@ -6,8 +8,8 @@ import Testing
     @Test func aSteadyRateIsMeasuredAtAnyMoment() {
         var meter = TrafficMeter(now: 0)
         for second in 1...100 as ClosedRange<Int64> {
-            meter.add(bytes: 1_000, now: second * 1_000 - 1)
-            #expect((950...1_050).contains(meter.rate(now: second * 1_000)))
+            meter.add(bytes: 1_000, now: MonotonicTime(milliseconds: second * 1_000 - 1))
+            #expect((950...1_050).contains(meter.rate(now: MonotonicTime(milliseconds: second * 1_000))))
         }
     }
 

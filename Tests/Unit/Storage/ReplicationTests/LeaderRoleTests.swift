@@ -1,4 +1,6 @@
 import MartletBytes
+import MartletClocks
+import MartletTestSupport
 import Testing
 
 @testable import MartletReplication
@@ -34,7 +36,7 @@ import Testing
         role.fetched(2, BrokerEpoch(7), from: 10, logStartOffset: 0, logEndOffset: 10, now: 0)
         #expect(role.isIdle(logEndOffset: 10) && !role.isIdle(logEndOffset: 11))
         role.resumeAfterIdle(now: 5_000)
-        func proposal(now: Int64) -> [NodeID]? {
+        func proposal(now: MonotonicTime) -> [NodeID]? {
             role.proposal(highWatermark: 10, logEndOffset: 11, now: now, maximumLag: 100) { _, _ in true }?.map(\.node)
         }
         #expect(proposal(now: 5_100) == nil)

@@ -1,4 +1,6 @@
 import MartletBytes
+import MartletClocks
+import MartletTestSupport
 import Testing
 
 @testable import MartletReplication
@@ -10,7 +12,7 @@ import Testing
             role: .leader, leaderEpoch: 1, replicas: [1, 2, 3, 4, 5], inSyncReplicas: [1, 2, 3, 4]),
         node: 1, logEndOffset: 0, now: 0)
 
-    private mutating func fetch(_ node: NodeID, from offset: Int64, start: Int64 = 0, at now: Int64 = 5) {
+    private mutating func fetch(_ node: NodeID, from offset: Int64, start: Int64 = 0, at now: MonotonicTime = 5) {
         leader.fetched(node, 1, from: offset, logStartOffset: start, logEndOffset: 100, now: now)
     }
 

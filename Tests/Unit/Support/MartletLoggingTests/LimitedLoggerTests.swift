@@ -1,3 +1,5 @@
+import MartletClocks
+import MartletTestSupport
 import Synchronization
 import Testing
 
@@ -21,7 +23,9 @@ struct LimitedLoggerTests {
 
     @Test func ofEachMessageSoManyAreWrittenInASecond() {
         var (logger, lines) = logger()
-        for number in 0..<5 { logger.info("made", at: Int64(100 + number), metadata: ["n": LogValue(number)]) }
+        for number in 0..<5 {
+            logger.info("made", at: MonotonicTime(milliseconds: Int64(100 + number)), metadata: ["n": LogValue(number)])
+        }
         logger.info("lost", at: 105, metadata: [:])
         #expect(lines.all == ["INFO l: made n=0", "INFO l: made n=1", "INFO l: lost"])
         logger.settle(at: 1_099)

@@ -1,4 +1,5 @@
 import MartletLogging
+import MartletTestSupport
 import Testing
 
 struct LogLimiterTests {

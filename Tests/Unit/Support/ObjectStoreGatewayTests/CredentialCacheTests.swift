@@ -1,4 +1,6 @@
+import MartletClocks
 import MartletObjectStorage
+import MartletTestSupport
 import Testing
 
 @testable import MartletObjectStoreGateway
@@ -6,7 +8,7 @@ import Testing
 @Suite final class CredentialCacheTests {
     private static let hour: Int64 = 3_600_000
 
-    private var now: Int64 = 0
+    private var now: WallTime = 0
     /// The fetches that have no result yet.
     private var fetches: [CredentialCache.Completion] = []
     /// The access key that each request has got; nil for an error.
@@ -45,7 +47,7 @@ import Testing
 
     @Test func credentialsAreRenewedWhileTheOldOnesServe() throws {
         try fill(with: credentials("first", expiration: Self.hour))
-        now = Self.hour - CredentialCache.renewalMargin
+        now = WallTime(timestamp: Self.hour) - CredentialCache.renewalMargin
         request()
         request()
         try finishOnlyFetch(with: .success(credentials("second", expiration: 2 * Self.hour)))
@@ -55,19 +57,19 @@ import Testing
 
     @Test func aFailingSourceIsNoticedOnlyAtTheExpiration() throws {
         try fill(with: credentials("first", expiration: Self.hour))
-        now = Self.hour - CredentialCache.renewalMargin
+        now = WallTime(timestamp: Self.hour) - CredentialCache.renewalMargin
         request()
         try finishOnlyFetch(with: .failure(.unavailable("away")))
         request()
         #expect(fetches.isEmpty, "the next renewal waits for its backoff")
-        now = Self.hour
+        now = WallTime(timestamp: Self.hour)
         request()
         try finishOnlyFetch(with: .failure(.unavailable("away")))
         #expect(served == ["first", "first", nil])
     }
 
     @Test func credentialsThatSeemExpiredAreNotFetchedForEveryRequest() throws {
-        now = 2 * Self.hour
+        now = WallTime(timestamp: 2 * Self.hour)
         try fill(with: credentials("old", expiration: Self.hour))
         request()
         #expect(served == ["old"])
@@ -76,7 +78,7 @@ import Testing
 
     @Test func keysWithoutAnExpirationAreReadAgain() throws {
         try fill(with: credentials("first", expiration: nil))
-        now = CredentialCache.rereadInterval
+        now = now + CredentialCache.rereadInterval
         request()
         try finishOnlyFetch(with: .success(credentials("rotated", expiration: nil)))
         request()

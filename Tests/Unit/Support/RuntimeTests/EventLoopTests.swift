@@ -175,13 +175,13 @@ import Testing
 
     @Test func theWallClockIsReadOnceATick() throws {
         try EventLoop.run { eventLoop in
-            let first = eventLoop.wallClockMs
+            let first = eventLoop.wallTime
             #expect(first > 1_600_000_000_000)
             let end = MonotonicTime.current() + .milliseconds(3)
             while MonotonicTime.current() < end {}
-            #expect(eventLoop.wallClockMs == first)
+            #expect(eventLoop.wallTime == first)
             eventLoop.schedule(after: .milliseconds(3)) {
-                #expect(eventLoop.wallClockMs > first)
+                #expect(eventLoop.wallTime > first)
                 eventLoop.stop()
             }
         }

@@ -1,4 +1,5 @@
 import MartletRuntime
+import MartletTestSupport
 import Testing
 
 @Suite struct ExpiryClockTests {
@@ -6,8 +7,11 @@ import Testing
 
     /// The jumps that are seen if the wall clock is wrong by so much at these times.
     private func jumps(_ readings: [(time: Int64, error: Int64)]) -> [Int64] {
-        var clock = ExpiryClock(wall: 100 * Self.day, monotonic: 0)
-        return readings.map { clock.jump(wall: 100 * Self.day + $0.time + $0.error, monotonic: $0.time) }
+        var clock = ExpiryClock(wall: WallTime(timestamp: 100 * Self.day), monotonic: .zero)
+        return readings.map { time, error in
+            let wall = WallTime(timestamp: 100 * Self.day + time + error)
+            return clock.jump(wall: wall, monotonic: MonotonicTime(milliseconds: time)).milliseconds
+        }
     }
 
     @Test func correctionsAddUp() { #expect(jumps([(1, 50_000), (2, 100_000), (3, 150_000)]) == [0, 0, 0]) }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import Testing
 
 @testable import MartletRecords
@@ -22,7 +23,9 @@ import Testing
     ) -> Result<BatchFacts, BatchRejection> {
         bytes.withUnsafeBytes { raw in
             Result { () throws(BatchRejection) in
-                try BatchVerifier(rules: rules, produceVersion: version, now: now, scratch: CodecScratch()).verify(raw)
+                try BatchVerifier(
+                    rules: rules, produceVersion: version, now: WallTime(timestamp: now), scratch: CodecScratch()
+                ).verify(raw)
             }
         }
     }
@@ -273,10 +276,10 @@ import Testing
 
     @Test func timestampsMayBeOldButOnlyAnHourAhead() {
         let rules = VerificationRules()
-        #expect(rules.allows(timestamp: 0, now: Self.now))
-        #expect(rules.allows(timestamp: -5, now: Self.now))
-        #expect(rules.allows(timestamp: Self.now + 3_600_000, now: Self.now))
-        #expect(!rules.allows(timestamp: Self.now + 3_600_001, now: Self.now))
+        #expect(rules.allows(timestamp: 0, now: WallTime(timestamp: Self.now)))
+        #expect(rules.allows(timestamp: -5, now: WallTime(timestamp: Self.now)))
+        #expect(rules.allows(timestamp: Self.now + 3_600_000, now: WallTime(timestamp: Self.now)))
+        #expect(!rules.allows(timestamp: Self.now + 3_600_001, now: WallTime(timestamp: Self.now)))
     }
 
     @Test func compactedTopicWantsKeys() {

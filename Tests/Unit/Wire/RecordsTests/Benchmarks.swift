@@ -1,5 +1,6 @@
 import Foundation
 import MartletBytes
+import MartletClocks
 import MartletTestSupport
 import Testing
 
@@ -76,7 +77,8 @@ struct Benchmarks {
     @Test func verification() {
         let scratch = CodecScratch()
         let verifier = BatchVerifier(
-            rules: VerificationRules(), produceVersion: 9, now: BatchVerifierTests.now, scratch: scratch)
+            rules: VerificationRules(), produceVersion: 9, now: WallTime(timestamp: BatchVerifierTests.now),
+            scratch: scratch)
         for (records, size) in [(1, 1024), (16, 1024), (64, 1024)] {
             for compression in records == 64 ? Compression.allCases : [.none] {
                 let bytes = Self.batch(records: records, valueSize: size, compression: compression)

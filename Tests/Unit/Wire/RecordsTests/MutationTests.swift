@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import Testing
 
 @testable import MartletRecords
@@ -75,7 +76,7 @@ import Testing
             if compression == .none { Self.read(bytes) }
             bytes.withUnsafeBytes { raw in
                 let verifier = BatchVerifier(
-                    rules: rules, produceVersion: 9, now: BatchVerifierTests.now, scratch: scratch)
+                    rules: rules, produceVersion: 9, now: WallTime(timestamp: BatchVerifierTests.now), scratch: scratch)
                 guard let facts = try? verifier.verify(raw), let batch = try? RecordBatchView(raw) else { return }
                 accepted += 1
                 let rebuilder = BatchRebuilder(

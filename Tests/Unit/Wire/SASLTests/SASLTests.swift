@@ -1,4 +1,5 @@
 import MartletSASL
+import MartletTestSupport
 import MartletTextFormats
 import Testing
 
@@ -60,7 +61,7 @@ import Testing
     @Test func anyAudienceWillDoOnlyWhereNoneIsExpected() throws {
         var rules = BearerRules()
         func identity(_ more: String) throws -> SaslIdentity {
-            try rules.identity(signedClaims: JSON(Array(#"{"sub":"a","exp":2\#(more)}"#.utf8)), nowMs: 0)
+            try rules.identity(signedClaims: JSON(Array(#"{"sub":"a","exp":2\#(more)}"#.utf8)), now: 0)
         }
         #expect(try identity("") == SaslIdentity(user: "a", expiryMs: 2_000))
         #expect(try identity(#","aud":"other""#).user == "a")

@@ -22,7 +22,7 @@ extension Diagnosis {
             examine(
                 ListenerFacts.read(configuration), holders: directories.compactMap(\.holder),
                 hasOptions: hasOptions)
-            examine(SecurityFacts.read(configuration), now: machine.clock.now / 1_000)
+            examine(SecurityFacts.read(configuration), now: machine.clock.now)
             for facts in KerberosFacts.read(configuration) { examine(kerberos: facts) }
         }
     }

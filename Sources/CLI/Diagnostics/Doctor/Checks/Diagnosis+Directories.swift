@@ -1,4 +1,5 @@
 import MartletAdminCore
+import MartletClocks
 import MartletConfiguration
 import MartletPlainText
 import MartletServerAdmin
@@ -6,10 +7,9 @@ import MartletServerEnvironment
 
 /// Checks of a broker's log directories.
 extension Diagnosis {
-    /// - Parameters:
-    ///   - configuration: nil if there is no valid configuration.
-    ///   - now: milliseconds since 1970.
-    package mutating func examine(_ directories: [DirectoryFacts], _ configuration: BrokerConfiguration?, now: Int64) {
+    /// - Parameter configuration: nil if there is no valid configuration.
+    package mutating func examine(_ directories: [DirectoryFacts], _ configuration: BrokerConfiguration?, now: WallTime)
+    {
         for directory in directories {
             observe("data", directory.summary)
             examineAccess(directory)
@@ -169,8 +169,8 @@ extension Diagnosis {
         }
     }
 
-    private mutating func examineTime(_ directory: DirectoryFacts, now: Int64) {
-        guard let latest = directory.latestChange, latest > now + 60_000 else { return }
+    private mutating func examineTime(_ directory: DirectoryFacts, now: WallTime) {
+        guard let latest = directory.latestChange, latest > now.timestamp + 60_000 else { return }
         find(
             .error, "clock.behind", "\(directory.path) was changed at \(Instant.text(latest)), which is in the future",
             why:

@@ -106,10 +106,10 @@ extension Diagnosis {
 
     private mutating func examine(_ clock: ClockFacts) {
         let accuracy = clock.isSynchronised == true ? ", synchronised within \(clock.errorMicroseconds / 1_000) ms" : ""
-        observe("clock", "\(Instant.text(clock.now))\(accuracy)")
-        if clock.now < Diagnosis.earliestTime {
+        observe("clock", "\(Instant.text(clock.now.timestamp))\(accuracy)")
+        if clock.now.timestamp < Diagnosis.earliestTime {
             find(
-                .error, "clock.past", "the clock says \(Instant.text(clock.now))",
+                .error, "clock.past", "the clock says \(Instant.text(clock.now.timestamp))",
                 why: "Records get this time, and are deleted as too old once the clock is corrected.",
                 fix: "sudo date -s '@SECONDS-SINCE-1970', then synchronise it: sudo apt install chrony")
         } else if clock.isSynchronised == false {

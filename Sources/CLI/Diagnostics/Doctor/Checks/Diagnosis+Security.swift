@@ -1,14 +1,14 @@
 import MartletAdminCore
+import MartletClocks
 import MartletPlainText
 import MartletServerAdmin
 import MartletTLS
 
 /// Checks of certificates, ciphers and the login at etcd.
 extension Diagnosis {
-    private static let noticeSeconds: Int64 = 30 * 86_400
+    private static let notice = Interval.seconds(30 * 86_400)
 
-    /// - Parameter now: seconds since 1970.
-    package mutating func examine(_ facts: SecurityFacts, now: Int64) {
+    package mutating func examine(_ facts: SecurityFacts, now: WallTime) {
         if let refusal = facts.openData {
             find(
                 .error, "data.open", refusal, why: "The broker does not start.",
@@ -32,18 +32,22 @@ extension Diagnosis {
                 fix: "martlet secure --etcd etcds://\(member)/NAME prints the commands that turn logins on")
         }
         // Large trust stores have authorities that ended long ago, and that nobody misses.
-        let certificates = facts.certificates + facts.authorities.filter { $0.end > now - Diagnosis.noticeSeconds }
+        let certificates = facts.certificates + facts.authorities.filter { $0.endTime > now - Diagnosis.notice }
         var seen: Set<String> = []
         for certificate in certificates where seen.insert(certificate.pem).inserted { examineEnd(certificate, now) }
     }
 
-    private mutating func examineEnd(_ certificate: Certificate, _ now: Int64) {
-        guard certificate.end < now + Diagnosis.noticeSeconds else { return }
-        let word = certificate.end < now ? "ended" : "ends"
+    private mutating func examineEnd(_ certificate: Certificate, _ now: WallTime) {
+        guard certificate.endTime < now + Diagnosis.notice else { return }
+        let word = certificate.endTime < now ? "ended" : "ends"
         find(
-            certificate.end < now ? .error : .warning, "certificate.\(word)",
-            "the certificate of \(certificate.subject.printable) \(word) at \(Instant.text(certificate.end * 1_000))",
+            certificate.endTime < now ? .error : .warning, "certificate.\(word)",
+            "the certificate of \(certificate.subject.printable) \(word) at \(Instant.text(certificate.endTime.timestamp))",
             why: "No connection that depends on it can be made after that.",
             fix: "replace its file, which a running broker notices; if 'martlet secure' has made it, call that again")
     }
+}
+
+extension Certificate {
+    fileprivate var endTime: WallTime { WallTime(timestamp: end * 1_000) }
 }

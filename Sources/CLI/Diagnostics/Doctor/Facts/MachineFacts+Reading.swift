@@ -29,9 +29,7 @@ extension MachineFacts {
 extension ClockFacts {
     static func read() -> ClockFacts {
         var facts = ClockFacts()
-        var time = timespec()
-        clock_gettime(CLOCK_REALTIME, &time)
-        facts.now = Int64(time.tv_sec) * 1_000 + Int64(time.tv_nsec) / 1_000_000
+        facts.now = .current()
         var error: Int64 = 0
         let response = martlet_clock_is_synchronised(&error)
         facts.isSynchronised = response < 0 ? nil : response == 1

@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// The facts about the machine, as this process sees it. Unknown ones are nil.
 package struct MachineFacts: Sendable {
     var processors = 1
@@ -21,8 +23,7 @@ package struct MachineFacts: Sendable {
 }
 
 struct ClockFacts: Sendable {
-    /// Milliseconds since 1970.
-    var now: Int64 = 0
+    var now = WallTime(timestamp: 0)
     /// Whether the clock is synchronised.
     var isSynchronised: Bool?
     /// The possible error of a synchronised clock, in microseconds.

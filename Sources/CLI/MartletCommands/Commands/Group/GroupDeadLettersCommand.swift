@@ -57,15 +57,14 @@ struct GroupDeadLettersCommand: ParsableCommand {
 
     private func read(_ scan: DeadLetterScan, in session: ClusterSession) {
         guard scan.rest.ranges.isEmpty else { return session.call(scan.step) { read(scan, in: session) } }
-        session.write(output.choose(scan.text(now: session.eventLoop.wallClockMs), object: scan.json))
+        session.write(output.choose(scan.text(now: session.eventLoop.wallTime), object: scan.json))
         session.finish()
     }
 }
 
 extension DeadLetterScan {
-    /// - Parameter now: milliseconds since 1970.
-    fileprivate func text(now: Int64) -> String {
-        func age(at timestamp: Int64) -> String { "\(Waiting.text(max(now &- timestamp, 0))) ago" }
+    fileprivate func text(now: WallTime) -> String {
+        func age(at timestamp: Int64) -> String { "\(Waiting.text(now.ageMs(of: timestamp))) ago" }
         var reasons = TextTable(["not retried", "retried", "newest", "reason"], overflow: .wrap)
         for entry in summary.reasons {
             let waiting = entry.count - entry.retried

@@ -132,9 +132,9 @@ struct GroupRedriveCommand: ParsableCommand {
         options.reason = reason.map(DeadLetterReason.init)
         options.isInPlace = inPlace
         try ClusterSession.run(connection) { session in
-            let now = session.eventLoop.wallClockMs
-            let start = from?.milliseconds(nowMs: now) ?? .min
-            let end = until?.milliseconds(nowMs: now) ?? .max
+            let now = session.eventLoop.wallTime
+            let start = from?.milliseconds(now: now) ?? .min
+            let end = until?.milliseconds(now: now) ?? .max
             options.times = start..<max(start, end)
             session.call({ Redrive.open(group, options, client: session.client, completion: $0) }) { body($0, session) }
         }

@@ -1,5 +1,6 @@
 import MartletAdminCore
 import MartletBytes
+import MartletClocks
 import MartletCommandSession
 import MartletKafkaClientCore
 import MartletKafkaMessages
@@ -35,7 +36,9 @@ extension GroupReport {
         return table
     }
 
-    private func dueText(_ time: Int64) -> String { time > now ? "in \(Waiting.text(time - now))" : "now" }
+    private func dueText(_ time: Int64) -> String {
+        time > now.timestamp ? "in \(Waiting.text(time - now.timestamp))" : "now"
+    }
 
     private var holderTable: TextTable {
         var held: [String: [String]] = [:]

@@ -72,7 +72,7 @@ struct GroupResetOffsetsCommand: ParsableCommand {
         try ClusterSession.run(connection) { session in
             let reset = OffsetReset(
                 session: session, group: group, topics: topic,
-                target: listed.map(OffsetTarget.listed) ?? target.target(now: session.eventLoop.wallClockMs)
+                target: listed.map(OffsetTarget.listed) ?? target.target(now: session.eventLoop.wallTime)
                     ?? .current,
                 output: OffsetReset.Output(isJSON: json, export: export), executes: execute)
             reset.start()

@@ -1,11 +1,12 @@
 import MartletAdminCore
+import MartletClocks
 import MartletCommandSession
 import MartletPlainText
 
 /// The members that a group waits for, as readable text.
 extension GroupTimeline {
     func waiting(_ history: GroupHistory, _ report: GroupReport) -> String {
-        let left = history.awaitedUntil.map { Waiting.text(max(0, $0 - report.now)) }
+        let left = history.awaitedUntil.map { Waiting.text(max(0, $0 - report.now.timestamp)) }
         guard !history.awaited.isEmpty else {
             guard let left else { return "" }
             return report.description.kind == .classic
@@ -22,8 +23,8 @@ extension GroupTimeline {
             let member = [awaited.member.id, awaited.member.clientId, awaited.member.host]
             let instance = hasInstances ? [awaited.member.instanceId ?? ""] : []
             let times = [
-                awaited.since.map { Waiting.text(max(0, report.now - $0)) } ?? "",
-                awaited.lastHeard.map { "\(Waiting.text(max(0, report.now - $0))) ago" } ?? "",
+                awaited.since.map { Waiting.text(report.now.ageMs(of: $0)) } ?? "",
+                awaited.lastHeard.map { "\(Waiting.text(report.now.ageMs(of: $0))) ago" } ?? "",
                 awaited.end(now: report.now),
             ]
             table.append((member + instance + [awaited.task] + times).map { $0.isEmpty ? "-" : $0 })
@@ -48,8 +49,8 @@ extension GroupHistory.Event {
 
 extension GroupHistory.Awaited {
     /// When the member will be removed; empty if unknown.
-    fileprivate func end(now: Int64) -> String {
-        func left(_ time: Int64) -> String { "in \(Waiting.text(max(0, time - now)))" }
+    fileprivate func end(now: WallTime) -> String {
+        func left(_ time: Int64) -> String { "in \(Waiting.text(max(0, time - now.timestamp)))" }
         switch (deadline, sessionEnd) {
         case (let deadline?, let session?) where session < deadline:
             return "\(left(session)) if not heard from, else \(left(deadline))"

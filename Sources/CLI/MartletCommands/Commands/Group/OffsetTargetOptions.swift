@@ -1,5 +1,6 @@
 import MartletAdminCore
 import MartletArgumentParsing
+import MartletClocks
 import MartletPlainText
 
 /// The options that say to which offsets a group is moved.
@@ -41,14 +42,14 @@ struct OffsetTargetOptions: ParsableArguments {
     }
 
     /// The target that the options name, at the time `now`; nil if the offsets come from a file.
-    func target(now: Int64) -> OffsetTarget? {
+    func target(now: WallTime) -> OffsetTarget? {
         if toEarliest { return .earliest }
         if toLatest { return .latest }
         if toCurrent { return .current }
         if let toOffset { return .offset(toOffset) }
         if let shiftBy { return .shift(shiftBy) }
         if let toDatetime { return .time(toDatetime.milliseconds) }
-        if let byDuration { return .time(max(0, now - byDuration.milliseconds)) }
+        if let byDuration { return .time(max(0, now.timestamp - byDuration.milliseconds)) }
         return nil
     }
 }

@@ -151,7 +151,7 @@ struct ConsumeCommand: ParsableCommand {
                     ).start()
                 }
                 var membership = GroupConsumerConfiguration(group: group, topics: names)
-                membership.start = (from ?? .end).position(nowMs: session.eventLoop.wallClockMs)
+                membership.start = (from ?? .end).position(now: session.eventLoop.wallTime)
                 membership.fetching = configuration
                 membership.fetching.offsetReset = membership.start
                 let run = GroupConsumeRun(session: session, configuration: membership, limit: count, output: output)
@@ -177,7 +177,7 @@ struct ConsumeCommand: ParsableCommand {
 
     private func read(_ partitions: [TopicPartition], to output: RecordOutput, _ session: ClusterSession) {
         let start = from ?? (isBounded ? .beginning : .end)
-        let end = until?.position(nowMs: session.eventLoop.wallClockMs) ?? (isBounded ? .latest : nil)
+        let end = until?.position(now: session.eventLoop.wallTime) ?? (isBounded ? .latest : nil)
         let level = isolation.level
         ReadingBounds.lookUp(partitions, from: start, until: end, isolationLevel: level, session) { bounds in
             guard let last else {

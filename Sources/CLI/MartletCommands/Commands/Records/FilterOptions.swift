@@ -3,6 +3,7 @@ import MartletArgumentParsing
 import MartletCommandSession
 import MartletFilterLanguage
 import MartletPlainText
+import MartletRuntime
 import MartletTopicRecords
 
 /// The conditions that a record has to meet.
@@ -72,11 +73,8 @@ struct FilterArgument: ExpressibleByArgument {
 
     init(argument: String) throws(InvalidArgument) {
         argumentText = argument
-        var now = timespec()
-        clock_gettime(CLOCK_REALTIME, &now)
-        let nowMs = Int64(now.tv_sec) * 1_000 + Int64(now.tv_nsec) / 1_000_000
         do throws(FilterError) {
-            parsed = try FilterExpression(argument, nowMs: nowMs)
+            parsed = try FilterExpression(argument, now: .current())
         } catch {
             throw InvalidArgument("\(error.message)\n\(error.excerpt(of: argument))")
         }

@@ -72,7 +72,7 @@ struct ReplayCommand: ParsableCommand {
 
     private func select(_ session: ClusterSession, completion: @escaping (RecordSelection) -> Void) {
         let numbers = partition.isEmpty ? Array(offsets.keys) : partition
-        let end = until?.position(nowMs: session.eventLoop.wallClockMs) ?? .latest
+        let end = until?.position(now: session.eventLoop.wallTime) ?? .latest
         let selection = PartitionSelection(topic: source, partitions: numbers.isEmpty ? nil : numbers)
         session.call({ session.admin.topics.find(selection, completion: $0) }) { partitions in
             let id = session.client.metadata.topics[source]?.id ?? .zero

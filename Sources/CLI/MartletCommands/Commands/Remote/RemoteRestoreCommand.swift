@@ -71,8 +71,8 @@ struct RemoteRestoreCommand: ParsableCommand {
         let terminal = Terminal.current()
         let configuration = try BrokerConfiguration(try broker.configurationInput())
         let target = try target(of: configuration)
-        let nowMs: Int64 = try runEventLoop { eventLoop, finish in finish(.success(eventLoop.wallClockMs)) }
-        let selection = try selection(nowMs: nowMs)
+        let now: WallTime = try runEventLoop { eventLoop, finish in finish(.success(eventLoop.wallTime)) }
+        let selection = try selection(now: now)
         let newBroker = StoppedBroker(configuration, fileSystem: RealFileSystem())
         try waitForOutcome(of: newBroker.checkRestoreTarget)
 
@@ -84,11 +84,11 @@ struct RemoteRestoreCommand: ParsableCommand {
         }
         let retention = RestoredRetention(of: choice.point)
         let expired: [ExpiredRecords] = try session.run { bucket, completion in
-            ExpiryForecast(of: choice.point, in: bucket, nowMs: nowMs).run(with: retention, completion: completion)
+            ExpiryForecast(of: choice.point, in: bucket, now: now).run(with: retention, completion: completion)
         }
         let retentionPlan = RetentionPlan(
-            retention, expired: expired, keepsExpired: keepExpired, pointTime: choice.point.name.time, nowMs: nowMs)
-        let plan = RestorePlan(choice: choice, target: target, retention: retentionPlan, nowMs: nowMs)
+            retention, expired: expired, keepsExpired: keepExpired, pointTime: choice.point.name.time, now: now)
+        let plan = RestorePlan(choice: choice, target: target, retention: retentionPlan, now: now)
         if output.json { terminal.writeError(plan.text) } else { try terminal.write(plan.text) }
         guard !dryRun else {
             let subject: KeyValuePairs<String, JSON?> = [
@@ -134,10 +134,10 @@ struct RemoteRestoreCommand: ParsableCommand {
         }
     }
 
-    private func selection(nowMs: Int64) throws -> ClusterRestore.Selection {
+    private func selection(now: WallTime) throws -> ClusterRestore.Selection {
         if let point { return .named(point) }
         guard let at else { return .newest }
-        guard let time = Instant.milliseconds(at) ?? Instant.duration(at).map({ nowMs - $0 }) else {
+        guard let time = Instant.milliseconds(at) ?? Instant.duration(at).map({ now.timestamp - $0 }) else {
             throw ValidationError("--at \(at) is no time", hint: "For example --at 2026-12-24T18:00Z, or --at 2h.")
         }
         return .at(time)

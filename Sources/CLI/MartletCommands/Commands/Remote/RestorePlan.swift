@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletConfiguration
 import MartletMetadata
@@ -13,12 +14,11 @@ struct RestorePlan {
     let choice: ClusterRestore.Choice
     let target: RestoreTarget
     let retention: RetentionPlan
-    /// Milliseconds since 1970.
-    let nowMs: Int64
+    let now: WallTime
 
     private var point: RestorePoint { choice.point }
     private var image: ClusterImage { point.image }
-    private var ageMs: Int64 { max(nowMs - point.name.time, 0) }
+    private var ageMs: Int64 { now.ageMs(of: point.name.time) }
     private var topics: [TopicImage] { image.topics.all.sorted { $0.name < $1.name } }
 
     /// Without the internal topics.

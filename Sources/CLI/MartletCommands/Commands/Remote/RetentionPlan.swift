@@ -1,4 +1,5 @@
 import MartletAdminCore
+import MartletClocks
 import MartletConfiguration
 import MartletPlainText
 import MartletRemoteStorage
@@ -11,16 +12,17 @@ struct RetentionPlan {
     /// What would expire without `--keep-expired`.
     private var kept: [ExpiredRecords] = []
     private let pointTime: Int64
-    private let nowMs: Int64
+    private let now: WallTime
 
     /// Both times are milliseconds since 1970.
-    init(_ settings: RestoredRetention, expired: [ExpiredRecords], keepsExpired: Bool, pointTime: Int64, nowMs: Int64) {
+    init(_ settings: RestoredRetention, expired: [ExpiredRecords], keepsExpired: Bool, pointTime: Int64, now: WallTime)
+    {
         self.settings = settings
         self.pointTime = pointTime
-        self.nowMs = nowMs
+        self.now = now
         if keepsExpired {
             kept = expired
-            self.settings.keep(expired, pointAgeMs: max(nowMs - pointTime, 0))
+            self.settings.keep(expired, pointAgeMs: now.ageMs(of: pointTime))
         } else {
             expiring = expired
         }
@@ -64,7 +66,7 @@ struct RetentionPlan {
     }
 
     /// A group that was last in use before this time may lose its offsets; nil if none does.
-    private var offsetsIdleSince: Int64? { settings.offsetsMinutes.map { max(nowMs - $0 * 60_000, 0) } }
+    private var offsetsIdleSince: Int64? { settings.offsetsMinutes.map { max(now.timestamp - $0 * 60_000, 0) } }
 
     /// One line for all topics that get the same settings.
     private var addedSettings: [String] {

@@ -59,6 +59,6 @@ struct TopCommand: ParsableCommand {
     private func view(of activity: ClusterActivity, _ session: ClusterSession) -> TopView {
         TopView(
             cluster: connection.bootstrap.argumentText, style: session.terminal.outputStyle, activity: activity,
-            timeMs: session.eventLoop.wallClockMs)
+            time: session.eventLoop.wallTime)
     }
 }

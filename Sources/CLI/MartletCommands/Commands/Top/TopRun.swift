@@ -28,7 +28,7 @@ final class TopRun {
 
     private func sample() {
         session.admin.sampleActivity(after: view.activity) { [self] result in
-            view.update(result, at: session.eventLoop.wallClockMs)
+            view.update(result, at: session.eventLoop.wallTime)
             session.eventLoop.schedule(after: interval, sample)
         }
     }

@@ -1,5 +1,6 @@
 import MartletAdminCore
 import MartletArgumentParsing
+import MartletClocks
 import MartletCommandSession
 import MartletKafkaClientCore
 import MartletKafkaMessages
@@ -17,14 +18,14 @@ struct TopView {
     let cluster: String
     let style: Style
     var activity: ClusterActivity
-    var timeMs: Int64
+    var time: WallTime
     /// Why there is no newer sample.
     var failure: String?
     var sections = Section.allCases
 
-    mutating func update(_ sample: Result<ClusterActivity, ClientError>, at now: Int64) {
+    mutating func update(_ sample: Result<ClusterActivity, ClientError>, at now: WallTime) {
         switch sample {
-        case .success(let new): (activity, timeMs, failure) = (new, now, nil)
+        case .success(let new): (activity, time, failure) = (new, now, nil)
         case .failure(let error): failure = error.message
         }
     }
@@ -57,7 +58,7 @@ struct TopView {
     }
 
     private var totals: String {
-        var parts = ["\(Instant.text(timeMs).prefix { $0 != "." })Z"]
+        var parts = ["\(Instant.text(time.timestamp).prefix { $0 != "." })Z"]
         let (records, rates) = (activity.topics.compactMap(\.recordsIn), activity.topics.compactMap(\.summary.rates))
         if !records.isEmpty { parts.append("\(Cell.rate(records.reduce(0, +))) records/s") }
         if !rates.isEmpty {

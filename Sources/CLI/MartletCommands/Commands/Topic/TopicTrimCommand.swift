@@ -55,7 +55,7 @@ struct TopicTrimCommand: ParsableCommand {
                 of: "all records of \(selection.argumentText)\(limit)", at: connection.bootstrap.argumentText)
         }
         try ClusterSession.run(connection) { session in
-            let position = newStart(nowMs: session.eventLoop.wallClockMs)
+            let position = newStart(now: session.eventLoop.wallTime)
             session.admin.topics.planTrim(of: selection, before: { _ in position }) { result in
                 switch result {
                 case .failure(let error) where error.code == .broker(.offsetOutOfRange):
@@ -70,9 +70,9 @@ struct TopicTrimCommand: ParsableCommand {
         }
     }
 
-    private func newStart(nowMs: Int64) -> StartPosition {
+    private func newStart(now: WallTime) -> StartPosition {
         if let beforeOffset { return .offset(beforeOffset) }
-        if let before { return .notOlderThan(before.milliseconds(nowMs: nowMs)) }
+        if let before { return .notOlderThan(before.milliseconds(now: now)) }
         return .latest
     }
 

@@ -11,7 +11,7 @@ extension ClusterSession {
 
     /// Prints rows of a survey, and how to abort those that hang.
     func show(_ rows: [TransactionSurvey.Row], json: Bool) {
-        let now = eventLoop.wallClockMs
+        let now = eventLoop.wallTime
         var text = ""
         if json {
             for row in rows { text += "\(row.json(now: now))\n" }

@@ -1,11 +1,12 @@
 import MartletAdminCore
 import MartletArgumentParsing
 import MartletBytes
+import MartletClocks
 import MartletCommandSession
 import MartletPlainText
 
 extension TransactionDescription {
-    func ageText(now: Int64) -> String { age(now: now).map(Waiting.text) ?? "-" }
+    func ageText(now: WallTime) -> String { age(now: now).map(Waiting.text) ?? "-" }
 
     /// The first few partitions.
     var partitionsText: String {
@@ -15,7 +16,7 @@ extension TransactionDescription {
     }
 
     /// - Parameter open: what is open in its partitions, of any producer, ordered by offset.
-    func text(_ open: [TopicPartition: [OpenTransaction]], now: Int64, _ style: Style) -> String {
+    func text(_ open: [TopicPartition: [OpenTransaction]], now: WallTime, _ style: Style) -> String {
         let head = [
             style.bold(id.printable), state.lowercasedWords.printable, "producer \(producerId)",
             "epoch \(producerEpoch)",

@@ -1,5 +1,6 @@
 import MartletAdminCore
 import MartletBytes
+import MartletClocks
 import MartletPlainText
 
 extension TransactionSurvey.Row {
@@ -8,8 +9,8 @@ extension TransactionSurvey.Row {
         "host",
     ]
 
-    func cells(now: Int64) -> [String] {
-        let lastRecord = open.lastTimestampMs.map { "\(Waiting.text(max(0, now - $0))) ago" }
+    func cells(now: WallTime) -> [String] {
+        let lastRecord = open.lastTimestampMs.map { "\(Waiting.text(now.ageMs(of: $0))) ago" }
         let cells: [String?] = [
             open.partition.description, String(open.startOffset), owner?.id, String(open.producerId),
             state.lowercasedWords, transaction?.ageText(now: now), lastRecord, owner?.clientId, owner?.clientHost,

@@ -66,7 +66,7 @@ struct TxnDescribeCommand: ParsableCommand {
 
     private func show(_ transaction: TransactionDescription, _ found: OpenTransactions, _ session: ClusterSession) {
         let open = Dictionary(grouping: found.transactions, by: \.partition)
-        let now = session.eventLoop.wallClockMs
+        let now = session.eventLoop.wallTime
         session.write(
             json
                 ? "\(transaction.json(open, now: now))\n"

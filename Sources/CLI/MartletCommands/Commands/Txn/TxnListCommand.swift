@@ -28,7 +28,7 @@ struct TxnListCommand: ParsableCommand {
     }
 
     private func show(_ found: [TransactionDescription], _ session: ClusterSession) {
-        let now = session.eventLoop.wallClockMs
+        let now = session.eventLoop.wallTime
         let transactions = found.filter { all || $0.startTimeMs != nil }
             .sorted { ($0.startTimeMs ?? .max, $0.id) < ($1.startTimeMs ?? .max, $1.id) }
         if json {

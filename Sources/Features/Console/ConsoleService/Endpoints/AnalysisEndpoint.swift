@@ -1,5 +1,6 @@
 import MartletAdminCore
 import MartletBytes
+import MartletClocks
 import MartletHTTPServer
 import MartletKafkaClientCore
 import MartletTextFormats
@@ -9,7 +10,7 @@ import MartletTopicRecords
 enum AnalysisEndpoint {
     /// A cursor has to fit into the body of a request.
     private static let maximumPartitions = 4_096
-    private static let cursorLifetimeMs: Int64 = 3_600_000
+    private static let cursorLifetime = Interval.seconds(3_600)
 
     static var endpoint: Endpoint {
         Endpoint(
@@ -61,11 +62,11 @@ enum AnalysisEndpoint {
         writer.write(Int32(rest.count))
         writer.write(rest)
         analysis.write(to: &writer)
-        return call.caller.signer.sign(writer.bytes, for: .analysis, until: call.nowMs + cursorLifetimeMs)
+        return call.caller.signer.sign(writer.bytes, for: .analysis, until: call.wallTime + cursorLifetime)
     }
 
     private static func decode(_ cursor: String, topic: String, call: APICall) throws -> TopicAnalysis {
-        let signed = call.caller.signer.verify(cursor, for: .analysis, nowMs: call.nowMs)
+        let signed = call.caller.signer.verify(cursor, for: .analysis, now: call.wallTime)
         let analysis = try? signed?.content.withUnsafeBytes { bytes -> TopicAnalysis? in
             var content = ByteCursor(bytes)
             let restSize = try content.int32()

@@ -117,11 +117,11 @@ enum ClusterEndpoints {
             keys: [
                 "transactionalId": { .text($0.id) },
                 "state": { .text($0.state) },
-                "openMs": { .number($0.age(now: call.nowMs)) },
+                "openMs": { .number($0.age(now: call.wallTime)) },
             ])
         let showsOnlyOpen = try parameters.flag("open")
         let respond = call.responding { (transactions: [TransactionDescription]) in
-            listing.json(transactions) { $0.json(now: call.nowMs) }
+            listing.json(transactions) { $0.json(now: call.wallTime) }
         }
         call.admin.transactions.describeAll(showsOnlyOpen ? .open : .all, completion: respond)
     }

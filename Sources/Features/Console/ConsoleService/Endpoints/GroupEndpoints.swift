@@ -1,4 +1,5 @@
 import MartletAdminCore
+import MartletClocks
 import MartletHTTPServer
 import MartletKafkaClientCore
 import MartletTextFormats
@@ -97,17 +98,17 @@ enum GroupEndpoints {
             }
         }
         let selections = topic == nil ? [] : [selection]
-        let target = try target(parameters, nowMs: call.nowMs)
+        let target = try target(parameters, now: call.wallTime)
         call.admin.groups.planReset(of: group, in: selections, to: target, onMissingGroup: {}, completion: planned)
     }
 
-    private static func target(_ parameters: Parameters, nowMs: Int64) throws -> OffsetTarget {
+    private static func target(_ parameters: Parameters, now: WallTime) throws -> OffsetTarget {
         switch try parameters.requiredText("to") {
         case "earliest": .earliest
         case "latest": .latest
         case "offset": .offset(try parameters.integer("offset", in: 0...Int64.max) ?? parameters.missing("offset"))
         case "shift": .shift(try parameters.integer("shift", in: Int64.min...Int64.max) ?? parameters.missing("shift"))
-        case "time": .time(try parameters.time("time", nowMs: nowMs) ?? parameters.missing("time"))
+        case "time": .time(try parameters.time("time", now: now) ?? parameters.missing("time"))
         default: throw Problem(.badRequest, detail: "'to' must be one of earliest, latest, offset, shift, time")
         }
     }

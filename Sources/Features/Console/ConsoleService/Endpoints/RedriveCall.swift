@@ -35,15 +35,15 @@ struct RedriveCall {
     }
 
     private static func options(from parameters: Parameters, call: APICall) throws -> RedriveOptions {
-        let nowMs = call.nowMs
+        let now = call.wallTime
         var options = RedriveOptions()
         let decoder = RecordDecoder(schemas: RecordQuery.schemaDecoder(for: call))
-        options.filter = RecordFilter(try parameters.conditions(nowMs: nowMs), decoder: decoder, limitsWork: true)
+        options.filter = RecordFilter(try parameters.conditions(now: now), decoder: decoder, limitsWork: true)
         if let maximum = try parameters.integer("maxRedrives", in: 1...1_000_000) { options.maximumRedrives = maximum }
         options.includesSent = try parameters.flag("again")
         options.isInPlace = try parameters.flag("inPlace")
-        let start = try parameters.time("time", nowMs: nowMs) ?? .min
-        let end = try parameters.time("until", nowMs: nowMs) ?? .max
+        let start = try parameters.time("time", now: now) ?? .min
+        let end = try parameters.time("until", now: now) ?? .max
         options.times = start..<max(start, end)
         options.records = try recordRanges(named: "records", in: parameters)
         options.letters = try recordRanges(named: "letters", in: parameters)

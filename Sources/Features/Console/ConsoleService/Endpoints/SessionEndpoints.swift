@@ -1,6 +1,7 @@
 import MartletAdminCore
 import MartletBrokerCore
 import MartletBytes
+import MartletClocks
 import MartletConfiguration
 import MartletHTTPServer
 import MartletKafkaClientCore
@@ -28,19 +29,19 @@ enum SessionEndpoints {
         guard RequestPolicy(call.worker.context.configuration).isSecured else {
             throw Problem(.conflict, detail: "this broker has no security, so there is no login")
         }
-        let issued = try issueToken(for: call.caller.identity, signer: call.caller.signer, nowMs: call.nowMs)
+        let issued = try issueToken(for: call.caller.identity, signer: call.caller.signer, now: call.wallTime)
         let session = describe(call, expiryMs: issued.expiryMs, token: issued.token)
         respond(to: call, with: HTTPResponse(session), cookieToken: issued.token)
     }
 
     /// Returns the token of a new session, and its end in milliseconds since 1970.
     static func issueToken(
-        for identity: HTTPAuthenticator.Accepted, signer: TokenSigner, nowMs: Int64
+        for identity: HTTPAuthenticator.Accepted, signer: TokenSigner, now: WallTime
     ) throws(Problem) -> (token: String, expiryMs: Int64) {
         // Whoever logs in with a token gains no time. Otherwise a stolen one could be renewed for ever.
-        let expiryMs = min(identity.expiryMs ?? .max, nowMs + lifetimeMs)
+        let expiryMs = min(identity.expiryMs ?? .max, now.timestamp + lifetimeMs)
         let claims = UserClaims(login: identity.login, sealedFingerprint: identity.fingerprint.map(signer.seal))
-        let token = signer.sign(claims.encoded, for: .session, until: expiryMs)
+        let token = signer.sign(claims.encoded, for: .session, until: WallTime(timestamp: expiryMs))
         guard token.utf8.count <= SessionCookie.maximumTokenBytes else {
             throw Problem(
                 .contentTooLarge, detail: "the user's groups do not fit into a cookie: use a token with fewer")

@@ -136,7 +136,7 @@ enum TopicEndpoints {
         let positions = try parameters.positions(atMost: 10_000)
         var commonStarts: [StartPosition] = []
         if let offset = try parameters.integer("offset", in: 0...Int64.max) { commonStarts.append(.offset(offset)) }
-        if let timeMs = try parameters.time("time", nowMs: call.nowMs) { commonStarts.append(.notOlderThan(timeMs)) }
+        if let timeMs = try parameters.time("time", now: call.wallTime) { commonStarts.append(.notOlderThan(timeMs)) }
         if try parameters.flag("all") { commonStarts.append(.latest) }
         let selection = try parameters.partitions(of: call[path: "topic"])
 

@@ -17,7 +17,7 @@ enum ImpersonateHandler {
             return
         }
         let token = try context.decode(ImpersonateRequest.self, maximumBytes: 64 << 10).token
-        guard let signed = console.signer?.verify(token, for: .impersonation, nowMs: context.shard.loop.wallClockMs),
+        guard let signed = console.signer?.verify(token, for: .impersonation, now: context.shard.loop.wallTime),
             let claims = UserClaims(encoded: signed.content), let peer = claims.peer
         else {
             context.session.close("the token of a user is not valid")

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletFilterLanguage
 import MartletHTTPServer
 import MartletTextFormats
@@ -9,8 +10,8 @@ extension Parameters {
     static let conditionNames = ["filter", "key", "keyBase64", "text", "ignoreCase", "header", "where"]
     static let formatNames = ["keyFormat", "valueFormat"]
 
-    /// - Parameter nowMs: the value of `now` in the filter, in milliseconds since 1970.
-    func conditions(nowMs: Int64) throws -> RecordConditions {
+    /// - Parameter now: the value of `now` in the filter.
+    func conditions(now: WallTime) throws -> RecordConditions {
         var conditions = RecordConditions()
         let binaryKey = try parsedText("keyBase64", expected: "base64") { Base64.decode($0) }
         conditions.key = try binaryKey ?? text("key").map { Array($0.utf8) }
@@ -20,17 +21,17 @@ extension Parameters {
         let fieldSyntax = "strings like user.id=7 or items[0].sku=A7; 'filter' has the other operators"
         let fields = try list("where", of: fieldSyntax, atMost: 16) { $0.stringValue.flatMap(FieldCondition.init) }
         conditions.fields = fields ?? []
-        conditions.expression = try expression(nowMs: nowMs)
+        conditions.expression = try expression(now: now)
         if let positions = try positions(atMost: 1_000) {
             conditions.offsets = Dictionary(grouping: positions, by: \.partition).mapValues { Set($0.map(\.offset)) }
         }
         return conditions
     }
 
-    private func expression(nowMs: Int64) throws -> FilterExpression? {
+    private func expression(now: WallTime) throws -> FilterExpression? {
         guard let text = try text("filter") else { return nil }
         do throws(FilterError) {
-            return try FilterExpression(text, nowMs: nowMs)
+            return try FilterExpression(text, now: now)
         } catch {
             var problem = Problem(.badRequest, detail: error.description)
             problem.position = error.position

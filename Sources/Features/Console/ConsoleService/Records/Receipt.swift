@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 
 /// Names one delivery of a job. It is signed, so that only who has taken the job can acknowledge it, at any broker.
 ///
@@ -12,7 +13,7 @@ struct Receipt {
         let partition: PartitionKey
     }
 
-    private static let lifetimeMs: Int64 = 24 * 3_600_000
+    private static let lifetime = Interval.seconds(24 * 3_600)
 
     let holder: Holder
     let offset: Int64
@@ -23,12 +24,12 @@ struct Receipt {
         writer.write(holder.partition.partition)
         writer.write(offset)
         writer.write(Array("\(holder.member) \(holder.group)".utf8))
-        return call.caller.signer.sign(writer.bytes, for: .receipt, until: call.nowMs + Self.lifetimeMs)
+        return call.caller.signer.sign(writer.bytes, for: .receipt, until: call.wallTime + Self.lifetime)
     }
 
     /// Returns the receipt in a token, or nil if the token is not valid.
     static func verify(_ token: String, for call: APICall) -> Receipt? {
-        guard let signed = call.caller.signer.verify(token, for: .receipt, nowMs: call.nowMs) else { return nil }
+        guard let signed = call.caller.signer.verify(token, for: .receipt, now: call.wallTime) else { return nil }
         return try? signed.content.withUnsafeBytes(decode)
     }
 

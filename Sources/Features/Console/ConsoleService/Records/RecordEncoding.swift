@@ -27,8 +27,8 @@ struct RecordEncoding: Sendable {
     private let request: APIRequest
     private let topic: String
     private let partitionCount: Int
-    /// When the request came, in milliseconds since 1970.
-    private let nowMs: Int64
+    /// When the request came.
+    private let now: WallTime
     /// The records for later steps; nil before the first. They wait as text, since parsed JSON is many times as large.
     private var remaining: ArraySlice<[UInt8]>?
 
@@ -37,7 +37,7 @@ struct RecordEncoding: Sendable {
         caller = call.caller
         encoders = call.user.encoders
         request = call.request
-        nowMs = call.nowMs
+        now = call.wallTime
         self.topic = topic
         partitionCount = call.client.metadata.topics[topic]?.partitions.count ?? 0
     }
@@ -72,7 +72,7 @@ struct RecordEncoding: Sendable {
     private func makeParser() throws -> RecordParser {
         var parser = RecordParser(topic: topic, input: .json, encoders: encoders.mapValues(\.encoder))
         parser.adviceOnUnknownMember = ""
-        parser.nowMs = nowMs
+        parser.now = now
         parser.namedSchemas = NamedSchemas(
             registry: try caller.availableSchemas(), maximumCount: Self.maximumNamedSchemas, cache: namedSchemas)
         parser.keepsEncodings = true

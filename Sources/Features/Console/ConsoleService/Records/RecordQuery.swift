@@ -1,5 +1,6 @@
 import MartletAdminCore
 import MartletBytes
+import MartletClocks
 import MartletHTTPServer
 import MartletKafkaClientCore
 import MartletRecords
@@ -30,19 +31,19 @@ struct RecordQuery {
         let levels: [(String, IsolationLevel)] = [("committed", .readCommitted), ("uncommitted", .readUncommitted)]
         isolationLevel = try parameters.choice("isolation", among: levels) ?? .readCommitted
         limit = try parameters.integer("limit", in: 1...1_000) ?? 100
-        start = try Self.start(from: parameters, nowMs: call.nowMs)
-        let untilMs = try parameters.time("until", nowMs: call.nowMs)
+        start = try Self.start(from: parameters, now: call.wallTime)
+        let untilMs = try parameters.time("until", now: call.wallTime)
         end = if let untilMs { .timestamp(untilMs) } else { .latest }
         cursor = try parameters.text("cursor")
         asBase64 = try parameters.choice("encoding", among: [("auto", false), ("base64", true)]) ?? false
         schemas = Self.schemaDecoder(for: call)
         let decoder = RecordDecoder(schemas: schemas, formats: try parameters.binaryFormats())
-        filter = RecordFilter(try parameters.conditions(nowMs: call.nowMs), decoder: decoder, limitsWork: true)
+        filter = RecordFilter(try parameters.conditions(now: call.wallTime), decoder: decoder, limitsWork: true)
     }
 
-    private static func start(from parameters: Parameters, nowMs: Int64) throws -> StartPosition? {
+    private static func start(from parameters: Parameters, now: WallTime) throws -> StartPosition? {
         let offset = try parameters.integer("offset", in: 0...Int64.max)
-        let timeMs = try parameters.time("time", nowMs: nowMs)
+        let timeMs = try parameters.time("time", now: now)
         guard offset == nil || timeMs == nil else {
             throw Problem(.badRequest, detail: "give either 'offset' or 'time'")
         }
@@ -128,11 +129,11 @@ struct RecordQuery {
 }
 
 extension RecordSelection {
-    private static let cursorLifetimeMs: Int64 = 24 * 3_600_000
+    private static let cursorLifetime = Interval.seconds(24 * 3_600)
 
     /// Reads a cursor. It grants no permission: the records are fetched as the user who presents it.
     init(cursor: String, of topic: String, for call: APICall) throws {
-        guard let signed = call.caller.signer.verify(cursor, for: .cursor, nowMs: call.nowMs),
+        guard let signed = call.caller.signer.verify(cursor, for: .cursor, now: call.wallTime),
             let selection = RecordSelection.decode(signed.content, topic: topic)
         else { throw Problem(.badRequest, detail: "the cursor is not valid, or has expired") }
         self = selection
@@ -142,6 +143,6 @@ extension RecordSelection {
     func nextCursor(for call: APICall) -> JSON { ranges.isEmpty ? .null : cursor(for: call) }
 
     func cursor(for call: APICall) -> JSON {
-        .string(call.caller.signer.sign(encoded, for: .cursor, until: call.nowMs + Self.cursorLifetimeMs))
+        .string(call.caller.signer.sign(encoded, for: .cursor, until: call.wallTime + Self.cursorLifetime))
     }
 }

@@ -36,7 +36,7 @@ final class APICall {
 
     var client: Client { user.client }
     var admin: AdminClient { client.admin }
-    var nowMs: Int64 { worker.loop.wallClockMs }
+    var wallTime: WallTime { worker.loop.wallTime }
     /// Whether the HTTP client still waits for a response.
     var isAwaited: Bool { responder.isAwaited }
     var hasEnded: Bool { release == nil }

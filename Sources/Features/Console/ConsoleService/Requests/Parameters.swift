@@ -1,4 +1,5 @@
 import MartletAdminCore
+import MartletClocks
 import MartletHTTPServer
 import MartletPlainText
 import MartletTextFormats
@@ -102,13 +103,13 @@ struct Parameters {
     }
 
     /// Returns a time in milliseconds since 1970.
-    func time(_ name: String, nowMs: Int64) throws -> Int64? {
+    func time(_ name: String, now: WallTime) throws -> Int64? {
         let expected = "milliseconds since 1970, a time like 2026-11-25T20:45:56Z, or an age like 15m"
         return try value(name, expected: expected) { json -> Int64? in
             let text = json.stringValue ?? json.description
             if let timeMs = Int64(text) ?? Instant.milliseconds(text) { return timeMs < 0 ? nil : timeMs }
             guard let ageMs = Instant.duration(text) else { return nil }
-            return max(nowMs - ageMs, 0)
+            return max(now.timestamp - ageMs, 0)
         }
     }
 

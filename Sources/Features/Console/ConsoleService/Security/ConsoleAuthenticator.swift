@@ -71,7 +71,7 @@ struct ConsoleAuthenticator {
     /// 3. The token's signature is still valid, but the user's fingerprint is another one, so the session ends.
     private func verifySession(_ token: String, signer: TokenSigner?) throws(Problem) -> HTTPAuthenticator.Accepted {
         let ended = Problem(.unauthorized, detail: "the login has ended: log in again")
-        guard let signer, let signed = signer.verify(token, for: .session, nowMs: loop.wallClockMs),
+        guard let signer, let signed = signer.verify(token, for: .session, now: loop.wallTime),
             let claims = UserClaims(encoded: signed.content)
         else { throw ended }
         guard let sealedFingerprint = claims.sealedFingerprint else {

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCryptography
 import MartletTextFormats
 
@@ -26,14 +27,14 @@ struct TokenSigner: Sendable, Equatable {
 
     init(secret: [UInt8]) { key = HashFunction.sha256.hmac(of: Array("Martlet HTTP API".utf8), key: secret) }
 
-    func sign(_ content: [UInt8], for purpose: Purpose, until expiryMs: Int64) -> String {
-        let signed = withUnsafeBytes(of: expiryMs.bigEndian, Array.init) + content
+    func sign(_ content: [UInt8], for purpose: Purpose, until expiry: WallTime) -> String {
+        let signed = withUnsafeBytes(of: expiry.timestamp.bigEndian, Array.init) + content
         let tag = tag(of: purpose.rawValue.utf8 + signed)
         return purpose.rawValue + Base64.encode(url: tag + signed)
     }
 
     /// Returns what was signed, or nil if the token is forged, has expired, or has another purpose.
-    func verify(_ token: String, for purpose: Purpose, nowMs: Int64) -> (content: [UInt8], expiryMs: Int64)? {
+    func verify(_ token: String, for purpose: Purpose, now: WallTime) -> (content: [UInt8], expiryMs: Int64)? {
         guard token.hasPrefix(purpose.rawValue),
             let bytes = Base64.decode(url: token.utf8.dropFirst(purpose.rawValue.count))
         else { return nil }
@@ -43,7 +44,7 @@ struct TokenSigner: Sendable, Equatable {
         // The duration of an ordinary comparison would tell a forger how many bytes are correct.
         guard expectedTag.equalsInConstantTime(givenTag) else { return nil }
         let expiryMs = signed.prefix(Self.expiryBytes).reduce(Int64(0)) { $0 << 8 | Int64($1) }
-        guard nowMs < expiryMs else { return nil }
+        guard now.timestamp < expiryMs else { return nil }
         return (Array(signed.dropFirst(Self.expiryBytes)), expiryMs)
     }
 

@@ -67,7 +67,7 @@ extension ConsoleAPIService {
     private func openSession(of identity: HTTPAuthenticator.Accepted, for request: HTTPRequest) -> HTTPResponse {
         do throws(Problem) {
             guard let signer else { throw Problem.metadataUnavailable }
-            let session = try SessionEndpoints.issueToken(for: identity, signer: signer, nowMs: shard.loop.wallClockMs)
+            let session = try SessionEndpoints.issueToken(for: identity, signer: signer, now: shard.loop.wallTime)
             var response = HTTPResponse.noContent
             SessionCookie(of: request, clusterID: shard.view.clusterID).set(session.token, in: &response)
             return response

@@ -89,7 +89,7 @@ final class SingleSignOn {
             switch outcome {
             case .accepted(let identity):
                 // An ID token's expiry limits its delivery, often to minutes. It says nothing about the session.
-                completion(.success(.init(identity.login, expiryMs: loop.wallClockMs + settings.sessionMs)))
+                completion(.success(.init(identity.login, expiryMs: loop.wallTime.timestamp + settings.sessionMs)))
             case .refused:
                 let reason = "the identity provider's token is not accepted; the audit log says why"
                 completion(.failure(Problem(.unauthorized, detail: reason)))

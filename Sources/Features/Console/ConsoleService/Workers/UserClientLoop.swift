@@ -11,7 +11,7 @@ import MartletRuntime
 /// start. One to another broker is made as this broker, and opens only when Impersonate has made it the user's.
 final class UserClientLoop: ClientLoop {
     /// How long a token for Impersonate is valid. It is used at once, but the brokers' clocks may differ.
-    private static let tokenLifetimeMs: Int64 = 900_000
+    private static let tokenLifetime = Interval.seconds(900)
 
     let ownAddress: BrokerAddress
     private let worker: ConsoleWorker
@@ -30,7 +30,7 @@ final class UserClientLoop: ClientLoop {
     }
 
     var now: MonotonicTime { worker.sockets.now }
-    var wallClockMs: Int64 { worker.sockets.wallClockMs }
+    var wallTime: WallTime { worker.sockets.wallTime }
     func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer {
         worker.sockets.schedule(after: delay, action)
     }
@@ -42,7 +42,7 @@ final class UserClientLoop: ClientLoop {
     {
         if endpoint == ownAddress { return connectWithinProcess(maximumFrameSize: maximumFrameSize, handler: handler) }
         let claims = UserClaims(login: login, peer: peer)
-        let token = signer.sign(claims.encoded, for: .impersonation, until: wallClockMs + Self.tokenLifetimeMs)
+        let token = signer.sign(claims.encoded, for: .impersonation, until: wallTime + Self.tokenLifetime)
         let link = UserLink(of: login.principal, state: .actingAsBroker(token: token), on: worker, handler: handler)
         link.base = worker.sockets.connect(
             to: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize, handler: link)

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 
 /// The epochs and assignments of a group whose partitions the broker assigns (KIP-848). It knows members only by their
@@ -53,8 +54,8 @@ struct GroupAssignment: Sendable, Equatable {
     // MARK: Deciding
 
     /// The milliseconds until the next target may be computed; nil if it may be computed now.
-    func targetDelay(interval: Int64, now: Int64) -> Int64? {
-        let (age, overflow) = now.subtractingReportingOverflow(targetTime)
+    func targetDelay(interval: Int64, now: WallTime) -> Int64? {
+        let (age, overflow) = now.timestamp.subtractingReportingOverflow(targetTime)
         // If the clock went back, the age is unknown, and the target is computed now.
         let isDue = targetTime == 0 || overflow || age < 0 || age >= interval
         return isDue ? nil : interval - age

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -68,7 +69,7 @@ final class ClassicGroup {
 
     /// Makes a stable group of members that have their assignments already, as when a consumer group becomes a classic
     /// one.
-    init(generation: Int32, members: [ClassicMember], at now: Int64) {
+    init(generation: Int32, members: [ClassicMember], at now: WallTime) {
         self.generation = generation
         for member in members { add(member) }
         protocolName = selectProtocol()
@@ -78,16 +79,16 @@ final class ClassicGroup {
 
     // MARK: States
 
-    func enter(_ state: State, at now: Int64) {
+    func enter(_ state: State, at now: WallTime) {
         tally?.moved(from: self.state, to: state)
         self.state = state
-        stateTimestamp = now
+        stateTimestamp = now.timestamp
         // During a rebalance the members still read what they were assigned before.
         if state == .stable || state == .empty { assigned = nil }
     }
 
     /// Begins the next generation with the present members.
-    func beginGeneration(at now: Int64) {
+    func beginGeneration(at now: WallTime) {
         generation = generation == .max ? 1 : generation + 1
         pendingSync.removeAll()
         protocolName = members.isEmpty ? nil : selectProtocol()
@@ -279,13 +280,13 @@ final class ClassicGroup {
     }
 
     /// - Parameter assignments: the new assignments by member id; nil for the present ones.
-    func record(assignments: [Name: [UInt8]]? = nil, at now: Int64) -> GroupMetadataValue {
+    func record(assignments: [Name: [UInt8]]? = nil, at now: WallTime) -> GroupMetadataValue {
         var value = GroupMetadataValue()
         value.protocolType = protocolType?.text ?? ""
         value.generation = generation
         value.protocol = protocolName?.text
         value.leader = leader?.text
-        value.currentStateTimestamp = stateTimestamp ?? now
+        value.currentStateTimestamp = stateTimestamp ?? now.timestamp
         value.members = orderedMembers.map { member in
             member.record(
                 protocolName: protocolName ?? "",

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletCoordination
 import MartletKafkaMessages
@@ -67,7 +68,7 @@ struct PatternResolver {
         guard !group.patterns.isEmpty else { return [] }
         let resolved = group.patterns.values
         let last = resolved.map(\.time).max() ?? 0
-        let (age, overflow) = now.wall.subtractingReportingOverflow(last)
+        let (age, overflow) = now.wall.timestamp.subtractingReportingOverflow(last)
         // If the clock went back, the age is unknown, and the patterns are evaluated.
         let isOld = overflow || age < 0 || age >= store.rules.patternRefreshInterval
         let topicsVersion = store.topics.topicsVersion
@@ -85,7 +86,7 @@ struct PatternResolver {
         var value = ConsumerGroupRegularExpressionValue()
         value.topics = store.image.topics.all.map(\.name).filter(compiled.matches).filter(client.seesTopic).sorted()
         value.version = store.image.position.offset
-        value.timestamp = effects.now.wall
+        value.timestamp = effects.now.wall.timestamp
         // The group may read other topics now, although the metadata has not changed.
         if store.modern(name).patterns[pattern]?.topics != Set(value.topics.map { Name($0) }) {
             store.topics.invalidate(name)

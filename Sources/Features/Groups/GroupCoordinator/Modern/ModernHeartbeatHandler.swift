@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletCoordination
 import MartletKafkaMessages
@@ -46,7 +47,7 @@ struct ModernHeartbeatHandler {
         if opened.isNew { create(name, opened.group, &effects) }
         if opened.group.kind == .streams, opened.group.members.isEmpty {
             (store.initialDelays[name], store.shutdowns[name]) = (
-                effects.now.clock + store.settings(of: name).initialDelay, nil
+                effects.now.clock + .milliseconds(store.settings(of: name).initialDelay), nil
             )
         }
         let subscriptionChanged = membership.admit(change, to: name, client, &effects)

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletCoordination
 import MartletKafkaMessages
@@ -52,7 +53,7 @@ struct ModernReconciler {
         let group = store.modern(name)
         guard group.state == .assigning, store.assignments[name] == nil else { return }
         if let end = store.initialDelays[name], end > effects.now.clock {
-            return effects.schedule(.consumerAssignment(name), after: end - effects.now.clock)
+            return effects.schedule(.consumerAssignment(name), after: (end - effects.now.clock).millisecondsRoundedUp)
         }
         let settings = store.settings(of: name)
         if let delay = group.assignment.targetDelay(interval: settings.assignmentInterval, now: effects.now.wall) {
@@ -89,7 +90,7 @@ struct ModernReconciler {
         }
         var value = ConsumerGroupTargetAssignmentMetadataValue()
         value.assignmentEpoch = job.group.epoch
-        value.assignmentTimestamp = effects.now.wall
+        value.assignmentTimestamp = effects.now.wall.timestamp
         store.write(.consumerTarget(name, value), &effects)
         let partitions = targets.values.reduce(0) { $0 + $1.partitionCount }
         history.note(

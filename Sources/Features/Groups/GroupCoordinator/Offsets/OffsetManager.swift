@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -84,9 +85,9 @@ struct OffsetManager {
         value.offset = partition.committedOffset
         value.leaderEpoch = partition.committedLeaderEpoch
         value.metadata = metadata
-        value.commitTimestamp = effects.now.wall
+        value.commitTimestamp = effects.now.wall.timestamp
         if request.retentionTimeMs >= 0 {
-            let (expiry, overflow) = effects.now.wall.addingReportingOverflow(request.retentionTimeMs)
+            let (expiry, overflow) = effects.now.wall.timestamp.addingReportingOverflow(request.retentionTimeMs)
             value.expireTimestamp = overflow ? .max : expiry
         }
         // The name may belong to a new topic by now, for which an offset of the requested one means nothing.
@@ -244,11 +245,11 @@ struct OffsetManager {
         }
     }
 
-    private func isExpired(_ offset: CommittedOffset, of group: Group, at now: Int64) -> Bool {
+    private func isExpired(_ offset: CommittedOffset, of group: Group, at now: WallTime) -> Bool {
         guard let base = group.expiryBase(of: offset) else { return false }
-        if offset.expireTimestamp >= 0 { return now >= offset.expireTimestamp }
+        if offset.expireTimestamp >= 0 { return now.timestamp >= offset.expireTimestamp }
         let (expiry, overflow) = base.addingReportingOverflow(store.rules.offsetRetention)
-        return !overflow && now >= expiry
+        return !overflow && now.timestamp >= expiry
     }
 
     /// Whether an empty group may be removed with its last offset. It may not while a member is about to join.

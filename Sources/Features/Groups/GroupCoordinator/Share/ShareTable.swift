@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCoordination
 import MartletKafkaMessages
 import MartletMetadata
@@ -54,7 +55,7 @@ extension GroupStore {
     /// Deletes the states of deleted topics, and keeps only each topic's name, for `offsets.retention.minutes`. Without
     /// the name the group would start at the end of a topic that is made anew, and skip its first jobs.
     func deleteOrphanedShares(_ effects: inout Effects<GroupMachine>) {
-        let now = effects.now.wall
+        let now = effects.now.wall.timestamp
         for (group, states) in shares.groups {
             effects.separate()
             let orphans = states.filter { image.topics[$0.key.topic] == nil }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletCoordination
 import MartletKafkaMessages
@@ -9,8 +10,8 @@ import MartletKafkaProtocol
 /// Kafka hands a description to a plugin. Here it is a tagged field of the group's `GroupKindValue`. So it is replicated
 /// and loaded with its group, and an earlier version of Martlet that deletes the group deletes the description too.
 struct TopologyDescriptionManager {
-    /// Milliseconds that a member has to send the description, before the next one is asked.
-    static let backoff: Int64 = 30_000
+    /// The time that a member has to send the description, before the next one is asked.
+    static let backoff = Interval.seconds(30)
 
     let store: GroupStore
 
@@ -22,7 +23,7 @@ struct TopologyDescriptionManager {
         let name = request.group
         let group = store.modern(name)
         let isFirstMember = request.memberEpoch == 0 && group.members.count == 1
-        let isDue = group.topologyDescription == nil && now.clock >= store.descriptionBackoffs[name] ?? .min
+        let isDue = group.topologyDescription == nil && now.clock >= store.descriptionBackoffs[name] ?? .distantPast
         guard isFirstMember || isDue else { return false }
         store.descriptionBackoffs[name] = now.clock + Self.backoff
         return true
@@ -51,7 +52,7 @@ struct TopologyDescriptionManager {
         }
         guard description != nil else {
             // The other members would send the same.
-            store.descriptionBackoffs[name] = .max
+            store.descriptionBackoffs[name] = .distantFuture
             let message = "A topology description has at most \(StoredTopologyDescription.maximumBytes) bytes."
             return .init(refusing: MemberRefusal(.streamsTopologyDescriptionUpdateFailed, message))
         }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletGroupCoordinator
 import MartletMetrics
 
@@ -7,8 +8,7 @@ struct GroupMetrics: Sendable {
     let shards: [GroupsReport]
     let lags: [GroupLag]
     let recordTimes: RecordTimes
-    /// Milliseconds since 1970.
-    let now: Int64
+    let now: WallTime
 
     /// Writes the numbers of groups under Kafka's names, and their offsets and lag under the names of kafka_exporter.
     func write(to writer: inout ExpositionWriter) {
@@ -78,7 +78,7 @@ struct GroupMetrics: Sendable {
     private func seconds(_ lag: GroupLag) -> Double? {
         if lag.lag == 0, lag.offset != nil { return 0 }
         guard let time = lag.unread.flatMap({ recordTimes[$0.place] }) else { return nil }
-        return Double(max(0, now - time)) / 1_000
+        return Double(now.ageMs(of: time)) / 1_000
     }
 
     private func writeSums(to writer: inout ExpositionWriter) {

@@ -72,7 +72,7 @@ final class GroupMetricsCollector {
     }
 
     private func finish(_ reports: [GroupsReport], _ lags: [GroupLag], _ completion: Reply) {
-        let metrics = GroupMetrics(shards: reports, lags: lags, recordTimes: recordTimes, now: loop.wallClockMs)
+        let metrics = GroupMetrics(shards: reports, lags: lags, recordTimes: recordTimes, now: loop.wallTime)
         completion(.success(MetricsSection(metrics.write)))
     }
 }

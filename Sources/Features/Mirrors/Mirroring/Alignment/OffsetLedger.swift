@@ -1,11 +1,12 @@
 import MartletBytes
+import MartletClocks
 
 /// Remembers which offsets a mirror has committed for one group, and decides which of the source's it commits next.
 ///
 /// An offset that a consumer has committed in this cluster is only ever moved forward, and only when the group has
 /// moved on at the source. The mirror's own offsets follow the source both ways.
 public struct OffsetLedger {
-    private var written: [TopicPartition: (offset: Int64, atMs: Int64)] = [:]
+    private var written: [TopicPartition: (offset: Int64, at: MonotonicTime)] = [:]
 
     public init() {}
 
@@ -14,16 +15,15 @@ public struct OffsetLedger {
     /// - Parameters:
     ///   - present: the group's offset in this cluster; nil if it has none.
     ///   - renewalMs: the age at which an unchanged offset is committed again, so that it does not expire.
-    ///   - now: milliseconds of a monotonic clock.
     public func isDue(
-        _ offset: Int64, in partition: TopicPartition, present: Int64?, renewalMs: Int64, now: Int64
+        _ offset: Int64, in partition: TopicPartition, present: Int64?, renewalMs: Int64, now: MonotonicTime
     ) -> Bool {
         guard let present, let last = written[partition] else { return present ?? .min <= offset }
-        if present == last.offset { return offset != present || now - last.atMs >= renewalMs }
+        if present == last.offset { return offset != present || now - last.at >= .milliseconds(renewalMs) }
         return present < offset && offset != last.offset
     }
 
-    public mutating func committed(_ offset: Int64, in partition: TopicPartition, now: Int64) {
+    public mutating func committed(_ offset: Int64, in partition: TopicPartition, now: MonotonicTime) {
         written[partition] = (offset, now)
     }
 }

@@ -1,6 +1,7 @@
+import MartletClocks
 import MartletKafkaMessages
 
-/// How far a mirrored partition is behind its source. Times are milliseconds of a monotonic clock.
+/// How far a mirrored partition is behind its source.
 public struct MirrorProgress {
     /// nil until the source has responded.
     public private(set) var sourceEnd: Int64?
@@ -9,16 +10,16 @@ public struct MirrorProgress {
     /// The time of the newest mirrored record, in milliseconds since 1970.
     public var newestTimestamp: Int64 = -1
     public var copiedBytes: Int64 = 0
-    private var respondedAt: Int64?
-    private var movedAt: Int64?
+    private var respondedAt: MonotonicTime?
+    private var movedAt: MonotonicTime?
     /// When the source last had nothing that is not verified by now.
-    private var completeAt: Int64?
+    private var completeAt: MonotonicTime?
     /// An end of the source that the mirror has not reached yet.
-    private var goal: (offset: Int64, at: Int64)?
+    private var goal: (offset: Int64, at: MonotonicTime)?
 
     public init() {}
 
-    public mutating func sourceResponded(end: Int64, now: Int64) {
+    public mutating func sourceResponded(end: Int64, now: MonotonicTime) {
         if end != sourceEnd { movedAt = now }
         (sourceEnd, respondedAt) = (end, now)
         if goal == nil { goal = (end, now) }
@@ -39,13 +40,14 @@ public struct MirrorProgress {
     }
 
     /// Fills in the offsets and the ages.
-    public func describe(into status: inout MirroredPartitionStatus, now: Int64, wallClockMs: Int64) {
+    public func describe(into status: inout MirroredPartitionStatus, now: MonotonicTime, wallTime: WallTime) {
         (status.sourceEndOffset, status.verifiedOffset) = (sourceEnd ?? -1, verified ?? -1)
         status.copiedBytes = copiedBytes
-        status.answerAgeMs = respondedAt.map { now - $0 } ?? -1
-        status.quietMs = respondedAt.flatMap { responded in movedAt.map { responded - $0 } } ?? -1
+        status.answerAgeMs = respondedAt.map { (now - $0).milliseconds } ?? -1
+        status.quietMs = respondedAt.flatMap { responded in movedAt.map { (responded - $0).milliseconds } } ?? -1
         // While a backlog is mirrored, the records' own times show the progress.
-        let byRecords = newestTimestamp < 0 ? nil : max(wallClockMs - newestTimestamp, 0)
-        status.behindMs = [completeAt.map { now - $0 }, byRecords].compactMap { $0 }.min() ?? -1
+        let byRecords = newestTimestamp < 0 ? nil : wallTime.ageMs(of: newestTimestamp)
+        let byResponses = completeAt.map { (now - $0).milliseconds }
+        status.behindMs = [byResponses, byRecords].compactMap { $0 }.min() ?? -1
     }
 }

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletRecords
@@ -51,9 +52,11 @@ public struct PartitionMirror {
         /// - Parameters:
         ///   - lastTimestamp: that of its last batch. A producer's clock has made it, so half of the retention is a margin.
         ///   - deleteRetentionMs: the source's `delete.retention.ms`; 0 if that is not known.
-        public init(producerID: Int64, firstOffset: Int64, lastTimestamp: Int64, deleteRetentionMs: Int64, now: Int64) {
+        public init(
+            producerID: Int64, firstOffset: Int64, lastTimestamp: Int64, deleteRetentionMs: Int64, now: WallTime
+        ) {
             (self.producerID, self.firstOffset) = (producerID, firstOffset)
-            isOld = lastTimestamp <= now - deleteRetentionMs / 2 || lastTimestamp > now
+            isOld = lastTimestamp <= now.timestamp - deleteRetentionMs / 2 || lastTimestamp > now.timestamp
         }
     }
 
@@ -79,10 +82,10 @@ public struct PartitionMirror {
     }
 
     /// Before Kafka 2.2 a new leader may report an old end for a moment (KIP-207).
-    private static let shortnessMs: Int64 = 3_000
+    private static let shortness = Interval.seconds(3)
 
     private var phase = Phase.unchecked
-    private var shortSinceMs: Int64?
+    private var shortSince: MonotonicTime?
     /// The gaps behind the local log's end for which the source is probed, or was.
     private var probedGaps: Set<Range<Int64>> = []
 
@@ -104,19 +107,19 @@ public struct PartitionMirror {
     /// The source's log, or the local one, may have changed unnoticed.
     public mutating func distrust() { (phase, probedGaps) = (.unchecked, []) }
 
-    /// - Parameter now: milliseconds of a monotonic clock.
-    public mutating func receive(sourceStart start: Int64, end: Int64, at log: Position, now: Int64) -> Verdict {
+    public mutating func receive(sourceStart start: Int64, end: Int64, at log: Position, now: MonotonicTime) -> Verdict
+    {
         guard start >= 0, max(start, end) < MirrorEnd.offsetLimit else {
             return .retry("the source reports impossible offsets")
         }
         guard end >= log.end else {
-            let since = shortSinceMs ?? now
-            shortSinceMs = since
+            let since = shortSince ?? now
+            shortSince = since
             let finding = "the source ends at offset \(end), and the mirrored partition at \(log.end)"
-            return now - since < PartitionMirror.shortnessMs
+            return now - since < PartitionMirror.shortness
                 ? .retry(finding) : .halt("\(finding): the source has lost records")
         }
-        shortSinceMs = nil
+        shortSince = nil
         if start > log.end {
             phase = .skipping(to: start)
         } else if max(start, log.start) < log.end {

@@ -134,7 +134,7 @@ enum ManageBackupHandler {
         response.store = store.id.description
         response.point = store.newestPoint
         response.isPointComplete = PointName(store.newestPoint)?.isComplete ?? false
-        response.completePointAgeMs = store.completePointTime.map { max(shard.loop.wallClockMs - $0, 0) } ?? -1
+        response.completePointAgeMs = store.completePointTime.map { shard.loop.wallTime.ageMs(of: $0) } ?? -1
         response.size = remote.size
         response.recoveringPartitions = Int32(clamping: remote.recovering.count)
         let downloads = remote.recovering.filter { !remote[$0.key].isTiered }

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletCollections
 
 /// Delays transfers so that they have at most a number of bytes per second on average (KIP-956).
@@ -7,9 +8,9 @@ public final class RateLimit {
 
     private let environment: any RemoteEnvironment
     private var waiting = Deque<(bytes: Int, transfer: () -> Void)>()
-    /// The bytes of the transfers that have begun, as far as the limit had not allowed them yet at `debtTimeMs`.
+    /// The bytes of the transfers that have begun, as far as the limit had not allowed them yet at `debtTime`.
     private var debt = 0.0
-    private var debtTimeMs: Int64
+    private var debtTime: MonotonicTime
     private var isPaused = false
 
     /// Positive. The largest value means no limit.
@@ -17,7 +18,7 @@ public final class RateLimit {
 
     init(environment: any RemoteEnvironment) {
         self.environment = environment
-        debtTimeMs = environment.nowMs
+        debtTime = environment.now
     }
 
     /// Runs `transfer` when it is its turn, which is at once without a limit.
@@ -30,9 +31,10 @@ public final class RateLimit {
     private func beginTransfers() {
         isPaused = true
         let bytesPerMs = Double(bytesPerSecond) / 1_000
-        let nowMs = environment.nowMs
-        debt = max(debt - bytesPerMs * Double(nowMs - debtTimeMs), 0)
-        debtTimeMs = nowMs
+        let now = environment.now
+        let elapsedMs = Double((now - debtTime).nanoseconds) / 1e6
+        debt = max(debt - bytesPerMs * elapsedMs, 0)
+        debtTime = now
         // Timers count whole milliseconds, so the bytes of one are free.
         while debt < bytesPerMs, let next = waiting.popFirst() {
             debt += Double(next.bytes)
@@ -41,6 +43,6 @@ public final class RateLimit {
         isPaused = !waiting.isEmpty
         guard isPaused else { return }
         let pauseMs = min(debt / bytesPerMs, Self.longestPauseMs)
-        environment.schedule(afterMilliseconds: Int64(pauseMs)) { [self] in beginTransfers() }
+        environment.schedule(after: .milliseconds(Int64(pauseMs))) { [self] in beginTransfers() }
     }
 }

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletObjectStorage
 
 /// What a broker has asked of its bucket since it started. Repeated requests count each time.
@@ -70,7 +71,7 @@ final class RetryingStore: ObjectStore {
             statistics.failures[operation, default: 0] += 1
             guard error.leavesOutcomeUnknown, let longest = backoffs.first else { return completion(result) }
             let jitter = Int64(environment.randomNumber() % UInt64(longest / 2))
-            environment.schedule(afterMilliseconds: longest - jitter) { [self] in
+            environment.schedule(after: .milliseconds(longest - jitter)) { [self] in
                 send(operation, backoffs: backoffs.dropFirst(), completion: completion, attempt: attempt)
             }
         }

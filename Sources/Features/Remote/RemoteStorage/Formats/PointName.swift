@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletMetadata
 
 /// The name of a restore point: `ROUND-TIME-KIND-FLOOR-TOKEN`, such as `17-1798512000000-complete-3-9f0c4be2d1a07355`.
@@ -52,20 +53,20 @@ public struct PointList: Sendable {
 
     /// The floor for the next point: the newest complete point that is older than the window. So every time within the
     /// window has a complete point before it, and the last complete point is never given up.
-    func nextFloor(now: Int64, settings: BackupSettings) -> Int64 {
+    func nextFloor(now: WallTime, settings: BackupSettings) -> Int64 {
         let expired = points(olderThan: settings.windowMs, now: now).last(where: \.isComplete)
         return max(floor, expired?.round ?? 0)
     }
 
     /// The fence for the next round: the round of a quarter window ago.
-    func nextFence(now: Int64, settings: BackupSettings) -> Int64 {
+    func nextFence(now: WallTime, settings: BackupSettings) -> Int64 {
         points(olderThan: settings.quarterWindowMs, now: now).last?.round ?? 0
     }
 
     /// A driver with a wrong clock gives its points wrong times. One that seems old must not make its younger predecessors
     /// expire, and one from the future must not keep its successors for years.
-    private func points(olderThan ageMs: Int64, now: Int64) -> [PointName] {
-        Array(all.filter { $0.time <= now }.prefix { $0.time <= now - ageMs })
+    private func points(olderThan ageMs: Int64, now: WallTime) -> [PointName] {
+        Array(all.filter { $0.time <= now.timestamp }.prefix { $0.time <= now.timestamp - ageMs })
     }
 
     /// A point that the cluster with this metadata cannot have written; nil if there is none. The metadata has to be at

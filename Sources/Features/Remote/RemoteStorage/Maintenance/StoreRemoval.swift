@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletMetadata
 import MartletObjectStorage
 
@@ -31,7 +32,7 @@ public struct StoreRemoval {
     private func mayBeInUse(_ points: PointList) -> Bool {
         let times = ([identity.creationTime] + points.all.map(\.time)).suffix(100)
         let longestGap = zip(times, times.dropFirst()).map { $1 - $0 }.max() ?? 0
-        let quietTime = bucket.environment.wallClockMs - (times.last ?? 0)
+        let quietTime = bucket.environment.wallTime.timestamp - (times.last ?? 0)
         return quietTime < Self.leastQuietTimeMs || quietTime / 3 < longestGap
     }
 

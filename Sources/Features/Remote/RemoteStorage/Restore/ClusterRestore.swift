@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 import MartletMetadata
 
 /// The part of a restore that works on the bucket: it *chooses* a point, and *prepares* the new cluster's store. The caller
@@ -118,7 +119,8 @@ public struct ClusterRestore {
     ) {
         let environment = bucket.environment
         let newStore = RemoteStore(
-            id: StoreID(environment.randomNumber()), url: url, lender: store, creationTime: environment.wallClockMs)
+            id: StoreID(environment.randomNumber()), url: url, lender: store,
+            creationTime: environment.wallTime.timestamp)
         let image = RestoredMetadata(from: point, for: target, retention: retention, store: newStore).image
         guard writesToBucket else { return completion(.success(image)) }
         let identity = StoreIdentity(of: newStore, clusterID: "")

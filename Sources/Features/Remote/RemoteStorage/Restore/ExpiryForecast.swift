@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletConfiguration
 import MartletLogStorage
 import MartletMetadata
@@ -22,14 +23,13 @@ public final class ExpiryForecast {
 
     private let point: RestorePoint
     private let bucket: Bucket
-    private let nowMs: Int64
+    private let now: WallTime
     private var topics: [String: ExpiredRecords] = [:]
 
-    /// - Parameter nowMs: milliseconds since 1970.
-    public init(of point: RestorePoint, in bucket: Bucket, nowMs: Int64) {
+    public init(of point: RestorePoint, in bucket: Bucket, now: WallTime) {
         self.point = point
         self.bucket = bucket
-        self.nowMs = nowMs
+        self.now = now
     }
 
     /// Partitions with damaged objects are left out.
@@ -63,7 +63,7 @@ public final class ExpiryForecast {
                 end(.success(()))
             }
             guard let limit = partition.topic.configuration.retentionMilliseconds else { return measured(.success(0)) }
-            measure(extents, before: nowMs - limit, completion: measured)
+            measure(extents, before: now.timestamp - limit, completion: measured)
         }
         bucket.readExtents(of: partition.pointer, completion: listed)
     }

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletController
 import MartletMetadata
 
@@ -31,7 +32,7 @@ public struct StoreClaim {
         let environment = parts.bucket.environment
         let new = RemoteStore(
             id: StoreID(environment.randomNumber()), url: parts.settings.url, lender: old.id,
-            creationTime: environment.wallClockMs)
+            creationTime: environment.wallTime.timestamp)
         let identity = StoreIdentity(of: new, clusterID: parts.clusterID)
         let name = PointName(
             round: old.round, time: new.creationTime, isComplete: false, floor: 0, token: old.roundToken)

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletController
 import MartletMetadata
 
@@ -40,7 +41,7 @@ final class Round {
     /// Whether there was an instant at which all brokers were frozen.
     private var hasOneInstant = false
     private var retentionDefaults: [NodeID: RetentionDefaults] = [:]
-    private var cutTime: Int64 = 0
+    private var cutTime = WallTime(timestamp: 0)
     private var problems: [String] = []
 
     /// - Parameter fenceLimit: the highest fence that this round may set.
@@ -69,7 +70,7 @@ final class Round {
 
     private func begin(after points: PointList) {
         self.points = points
-        let fence = min(points.nextFence(now: bucket.environment.expiryClockMs, settings: driver.settings), fenceLimit)
+        let fence = min(points.nextFence(now: bucket.environment.expiryTime, settings: driver.settings), fenceLimit)
         decide { [storeID, token] controller in
             controller.beginRound(in: storeID, points: points, fence: fence, token: token)
         } then: { [self] image in
@@ -99,7 +100,7 @@ final class Round {
                 for (broker, response) in responders { retentionDefaults[broker.id] = response.retentionDefaults }
             }
             if haveAllResponded, !PlantedBug.cutWithoutFreeze.isOn { return freeze() }
-            cutTime = bucket.environment.wallClockMs
+            cutTime = bucket.environment.wallTime
             hasOneInstant = haveAllResponded
             askParticipants(to: .cut, timeoutMs: Self.shortTimeoutMs) { [self] _ in readMetadataOfCut() }
         }
@@ -107,7 +108,7 @@ final class Round {
 
     private func freeze() {
         askParticipants(to: .freeze, timeoutMs: Self.shortTimeoutMs) { [self] frozen in
-            cutTime = bucket.environment.wallClockMs
+            cutTime = bucket.environment.wallTime
             askParticipants(to: .release, timeoutMs: Self.shortTimeoutMs) { [self] released in
                 hasOneInstant = (frozen + released).allSatisfy { $0.problem == nil }
                 readMetadataOfCut()
@@ -142,8 +143,8 @@ final class Round {
         let comparison = CutComparison(responses.flatMap(\.cuts), with: image)
         problems += comparison.problems
         let name = PointName(
-            round: number, time: cutTime, isComplete: hasOneInstant && comparison.isExact,
-            floor: points.nextFloor(now: bucket.environment.expiryClockMs, settings: driver.settings), token: token)
+            round: number, time: cutTime.timestamp, isComplete: hasOneInstant && comparison.isExact,
+            floor: points.nextFloor(now: bucket.environment.expiryTime, settings: driver.settings), token: token)
         let point = RestorePoint(
             name: name, clusterID: driver.clusterID, image: image, shortfalls: comparison.shortfalls,
             retentionDefaults: retentionDefaults)

@@ -35,9 +35,9 @@ public final class RoundDriver {
         case collectionEnded(Result<GarbageCollection.Outcome, RemoteError>)
     }
 
-    /// The most milliseconds until the first round after a start, a change of the driver, or a round that has given no
+    /// The longest time until the first round after a start, a change of the driver, or a round that has given no
     /// complete point. Partitions get their leaders meanwhile.
-    private static let firstRoundDelayMs: Int64 = 5_000
+    private static let firstRoundDelay = Interval.seconds(5)
 
     private let parts: Parts
     private let report: (Event) -> Void
@@ -46,7 +46,7 @@ public final class RoundDriver {
     private var isRoundRunning = false
     /// Counts the rounds in a row that give no complete point.
     private lazy var backoff = Backoff(
-        initial: .milliseconds(Self.firstRoundDelayMs), maximum: .milliseconds(parts.settings.intervalMs))
+        initial: Self.firstRoundDelay, maximum: .milliseconds(parts.settings.intervalMs))
     /// Tells the newest timer from those that it has replaced.
     private var timerNumber = 0
     /// The requests for a round that begins after them.
@@ -54,7 +54,7 @@ public final class RoundDriver {
     /// A new driver does not know which rewrites are under way, so its first round leaves the fence where it is.
     private var fenceLimit: Int64 = 0
     private var isCollecting = false
-    private var nextCollectionMs = Int64.min
+    private var nextCollection = MonotonicTime.distantPast
 
     /// What has gone wrong in the newest round; empty if it was complete, or this broker does not drive.
     public private(set) var roundProblems: [String] = []
@@ -79,7 +79,7 @@ public final class RoundDriver {
         fenceLimit = 0
         roundProblems = []
         collectionProblem = nil
-        if isDriving { scheduleRound(afterMilliseconds: min(parts.settings.intervalMs, Self.firstRoundDelayMs)) }
+        if isDriving { scheduleRound(after: min(.milliseconds(parts.settings.intervalMs), Self.firstRoundDelay)) }
     }
 
     /// Runs a round that begins now, or when the present one has ended.
@@ -90,9 +90,9 @@ public final class RoundDriver {
 
     // MARK: Rounds
 
-    private func scheduleRound(afterMilliseconds wait: Int64) {
+    private func scheduleRound(after wait: Interval) {
         timerNumber += 1
-        environment.schedule(afterMilliseconds: wait) { [weak self, timerNumber] in
+        environment.schedule(after: wait) { [weak self, timerNumber] in
             if self?.timerNumber == timerNumber { self?.beginRound() }
         }
     }
@@ -107,13 +107,13 @@ public final class RoundDriver {
             return
         }
         isRoundRunning = true
-        let startMs = environment.nowMs
+        let start = environment.now
         let ended: RemoteCompletion<RoundOutcome> = { [self] result in
             isRoundRunning = false
             take(result)
             for completion in waiting { completion(result) }
-            let nextRoundMs = startMs + takeDelay(after: result)
-            scheduleRound(afterMilliseconds: waitingForRound.isEmpty ? max(nextRoundMs - environment.nowMs, 0) : 0)
+            let nextRound = start + takeDelay(after: result)
+            scheduleRound(after: waitingForRound.isEmpty ? max(nextRound - environment.now, .zero) : .zero)
         }
         let found = orFail(ended) { [self] (store: StoreID) in
             Round(in: store, fenceLimit: fenceLimit, driver: parts, completion: ended).run()
@@ -121,14 +121,14 @@ public final class RoundDriver {
         findStore(completion: found)
     }
 
-    /// The milliseconds from the start of a round to that of the next. After a partial point, a whole interval would
+    /// The time from the start of a round to that of the next. After a partial point, a whole interval would
     /// double what a restore loses.
-    private func takeDelay(after result: Result<RoundOutcome, RemoteError>) -> Int64 {
+    private func takeDelay(after result: Result<RoundOutcome, RemoteError>) -> Interval {
         if case .success(let outcome) = result, outcome.point.isComplete {
             backoff.reset()
-            return parts.settings.intervalMs
+            return .milliseconds(parts.settings.intervalMs)
         }
-        return backoff.next().milliseconds
+        return backoff.next()
     }
 
     private func take(_ result: Result<RoundOutcome, RemoteError>) {
@@ -161,7 +161,8 @@ public final class RoundDriver {
     /// The identity comes first, so that every store in the metadata has one.
     private func writeIdentity(completion: @escaping RemoteCompletion<StoreID>) {
         let store = RemoteStore(
-            id: StoreID(environment.randomNumber()), url: parts.settings.url, creationTime: environment.wallClockMs)
+            id: StoreID(environment.randomNumber()), url: parts.settings.url,
+            creationTime: environment.wallTime.timestamp)
         let identity = StoreIdentity(of: store, clusterID: parts.clusterID)
         parts.bucket.write(
             identity, completion: orFail(completion) { [self] in startBackup(in: store, completion: completion) })
@@ -180,9 +181,9 @@ public final class RoundDriver {
     // MARK: Garbage
 
     private func collectGarbageIfDue(after round: RoundOutcome) {
-        guard !isCollecting, environment.nowMs >= nextCollectionMs, let store = round.image.remote.store else { return }
+        guard !isCollecting, environment.now >= nextCollection, let store = round.image.remote.store else { return }
         isCollecting = true
-        nextCollectionMs = environment.nowMs + parts.settings.quarterWindowMs
+        nextCollection = environment.now + .milliseconds(parts.settings.quarterWindowMs)
         GarbageCollection(of: store, after: round, bucket: parts.bucket).run { [self] result in
             isCollecting = false
             switch result {

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletLogStorage
 import MartletMetadata
@@ -18,12 +19,12 @@ public final class BlockCache {
     }
 
     /// A block that no reader has got yet stays at least so long after its arrival, or after it was last expected.
-    private static let protectionMs: Int64 = 10_000
+    private static let protection = Interval.seconds(10)
     /// A reader may come back for the rest of its block. But it may also have ended, and nothing shows that.
-    private static let protectionAfterReadMs: Int64 = 1_000
-    private static let retryDelayMs: Int64 = 1_000
+    private static let protectionAfterRead = Interval.seconds(1)
+    private static let retryDelay = Interval.seconds(1)
     /// Readers get an error when they have waited so long.
-    private static let patienceMs: Int64 = 30_000
+    private static let patience = Interval.seconds(30)
     /// The most blocks that are downloaded ahead of one reader.
     private static let largestWindow = 32
 
@@ -48,7 +49,7 @@ public final class BlockCache {
         var isAwaited = false
         /// How many blocks are downloaded ahead when a reader reaches this one. It doubles from block to block.
         var window = 1
-        var protectedUntilMs: Int64 = 0
+        var protectedUntil = MonotonicTime.distantPast
 
         init(_ offsets: Range<Int64>, manifest: ObjectRange?, state: State) {
             self.offsets = offsets
@@ -65,9 +66,9 @@ public final class BlockCache {
         var pointer = RemotePointer()
         /// The sum of the costs of its slots.
         var size = 0
-        var lastReadMs: Int64 = 0
+        var lastRead = MonotonicTime.distantPast
         /// Since when readers have waited without any download succeeding.
-        var waitingSinceMs: Int64?
+        var waitingSince: MonotonicTime?
 
         init(_ key: PartitionKey) { self.key = key }
 
@@ -86,9 +87,9 @@ public final class BlockCache {
     private let report: (PartitionKey, Event) -> Void
     private var partitions: [PartitionKey: Partition] = [:]
     /// Before this time, no block can be evicted.
-    private var nextEvictionMs = Int64.min
+    private var nextEviction = MonotonicTime.distantPast
     /// Before this time, no partition is expected to have a block to spare.
-    private var nextTakingMs = Int64.min
+    private var nextTaking = MonotonicTime.distantPast
     private var isSweepScheduled = false
     /// The bytes of the blocks that are ready or on their way.
     public private(set) var size = 0
@@ -104,7 +105,7 @@ public final class BlockCache {
         self.report = report
     }
 
-    private var nowMs: Int64 { environment.nowMs }
+    private var now: MonotonicTime { environment.now }
 
     // MARK: Reading
 
@@ -117,10 +118,10 @@ public final class BlockCache {
     ) -> RemoteBlockLookup {
         let partition = partitions[key] ?? addPartition(key)
         partition.pointer = pointer
-        partition.lastReadMs = nowMs
+        partition.lastRead = now
         // Its reader has gone on, so the block before makes room if any is needed.
         if let passed = partition.slot(at: offset - 1), passed.offsets.upperBound == offset {
-            protect(passed, forMs: 0)
+            protect(passed, for: .zero)
         }
         if let slot = partition.slot(at: offset), isOutdated(slot, of: partition, localStartOffset: localStartOffset) {
             remove(slot, from: partition)
@@ -128,16 +129,16 @@ public final class BlockCache {
         guard let slot = request(offset, of: partition, isAwaited: true) else { return .downloading }
         switch slot.state {
         case .ready(let block):
-            protect(slot, forMs: Self.protectionAfterReadMs)
+            protect(slot, for: Self.protectionAfterRead)
             readAhead(after: slot, of: partition, upTo: min(localStartOffset, pointer.offsets.upperBound))
             return .ready(block)
         case .failed(let error) where error.isDamage:
             return .damaged
         case .listing, .listed, .downloading, .failed:
             slot.isAwaited = true
-            let sinceMs = partition.waitingSinceMs ?? nowMs
-            partition.waitingSinceMs = sinceMs
-            return nowMs - sinceMs < Self.patienceMs ? .downloading : .unavailable
+            let since = partition.waitingSince ?? now
+            partition.waitingSince = since
+            return now - since < Self.patience ? .downloading : .unavailable
         }
     }
 
@@ -160,7 +161,7 @@ public final class BlockCache {
             next.window = max(next.window, 2 * window)
             if next.isPlaceholder { return }
             // A slow reader would otherwise lose these blocks before it has reached them.
-            protect(next, forMs: Self.protectionMs)
+            protect(next, for: Self.protection)
             offset = next.offsets.upperBound
         }
     }
@@ -175,7 +176,7 @@ public final class BlockCache {
             return makeRoom(for: partition, isAwaited: isAwaited) ? list(from: offset, of: partition) : nil
         }
         guard case .listed(let location) = slot.state else { return slot }
-        protect(slot, forMs: Self.protectionMs)
+        protect(slot, for: Self.protection)
         guard makeRoom(for: partition, isAwaited: isAwaited) else { return nil }
         download(location, into: slot, of: partition)
         return slot
@@ -217,7 +218,7 @@ public final class BlockCache {
             return Slot(part.offsets, manifest: listing.manifest, state: .listed(part))
         }
         partition.slots.insert(contentsOf: slots, at: place)
-        for slot in slots { protect(slot, forMs: Self.protectionMs) }
+        for slot in slots { protect(slot, for: Self.protection) }
         for placeholder in placeholders {
             let wanted = placeholder.offsets.lowerBound
             guard let slot = request(wanted, of: partition, isAwaited: placeholder.isAwaited) else { continue }
@@ -234,8 +235,8 @@ public final class BlockCache {
             switch result {
             case .success(let block):
                 slot.state = .ready(block)
-                protect(slot, forMs: Self.protectionMs)
-                partition.waitingSinceMs = nil
+                protect(slot, for: Self.protection)
+                partition.waitingSince = nil
                 if slot.isAwaited { report(partition.key, .wake) }
             case .failure(let error):
                 fail(slot, of: partition, with: error)
@@ -248,7 +249,7 @@ public final class BlockCache {
         setCost(of: slot, in: partition, to: 0)
         report(partition.key, .failed(error))
         if slot.isAwaited, error.isDamage { report(partition.key, .wake) }
-        environment.schedule(afterMilliseconds: Self.retryDelayMs) { [self] in
+        environment.schedule(after: Self.retryDelay) { [self] in
             remove(slot, from: partition)
             if slot.isAwaited { report(partition.key, .wake) }
         }
@@ -269,9 +270,9 @@ public final class BlockCache {
         slot.cost = cost
     }
 
-    private func protect(_ slot: Slot, forMs duration: Int64) {
-        slot.protectedUntilMs = nowMs + duration
-        nextEvictionMs = min(nextEvictionMs, slot.protectedUntilMs)
+    private func protect(_ slot: Slot, for duration: Interval) {
+        slot.protectedUntil = now + duration
+        nextEviction = min(nextEviction, slot.protectedUntil)
     }
 
     private func remove(_ slot: Slot, from partition: Partition) {
@@ -285,8 +286,8 @@ public final class BlockCache {
     /// 2. These blocks fill the cache, and the next page waits until their protection is over.
     private func makeRoom(for partition: Partition, isAwaited: Bool) -> Bool {
         let limit = isAwaited ? capacity : capacity / 4 * 3
-        if size >= limit, nowMs >= nextEvictionMs { evict() }
-        if size >= limit, partition.size == 0, nowMs >= nextTakingMs { takeFromLargestPartition() }
+        if size >= limit, now >= nextEviction { evict() }
+        if size >= limit, partition.size == 0, now >= nextTaking { takeFromLargestPartition() }
         return size < limit
     }
 
@@ -296,20 +297,20 @@ public final class BlockCache {
             let ready = largest.slots.filter { if case .ready = $0.state { true } else { false } }
             if ready.count > 1, let last = ready.last { return remove(last, from: largest) }
         }
-        nextTakingMs = nowMs + Self.retryDelayMs
+        nextTaking = now + Self.retryDelay
     }
 
     /// Removes all blocks that are not protected. Those with a request or a timer under way stay.
     private func evict() {
-        nextEvictionMs = .max
+        nextEviction = .distantFuture
         for partition in partitions.values {
             partition.slots = partition.slots.filter { slot in
                 switch slot.state {
                 case .listing, .downloading, .failed:
                     return true
                 case .listed, .ready:
-                    guard slot.protectedUntilMs <= nowMs else {
-                        nextEvictionMs = min(nextEvictionMs, slot.protectedUntilMs)
+                    guard slot.protectedUntil <= now else {
+                        nextEviction = min(nextEviction, slot.protectedUntil)
                         return true
                     }
                     setCost(of: slot, in: partition, to: 0)
@@ -323,9 +324,9 @@ public final class BlockCache {
     private func scheduleSweep() {
         guard !isSweepScheduled, !partitions.isEmpty else { return }
         isSweepScheduled = true
-        environment.schedule(afterMilliseconds: Self.protectionMs) { [self] in
+        environment.schedule(after: Self.protection) { [self] in
             evict()
-            partitions = partitions.filter { !$1.slots.isEmpty || nowMs - $1.lastReadMs < Self.protectionMs }
+            partitions = partitions.filter { !$1.slots.isEmpty || now - $1.lastRead < Self.protection }
             isSweepScheduled = false
             scheduleSweep()
         }

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletLogStorage
 import MartletMetadata
 import MartletRecords
@@ -18,7 +19,7 @@ public protocol BlockSource: AnyObject {
 /// Reads tiered partitions from the bucket, for all shards of a broker. It caches manifests, and no records.
 public final class RemoteLogReader: BlockSource {
     /// A search is given up after this time, also if it has not begun.
-    public static let searchTimeoutMs: Int64 = 10_000
+    public static let searchTimeout = Interval.seconds(10)
     private static let cacheCapacity = 32 << 20
     /// About the memory of an entry with 16 blocks.
     private static let entrySize = 700
@@ -189,9 +190,9 @@ extension RemoteLogReader {
     public func search(
         _ search: TimestampSearch, in pointer: RemotePointer, from start: Int64, completion: @escaping SearchCompletion
     ) {
-        let deadlineMs = bucket.environment.nowMs + Self.searchTimeoutMs
+        let deadline = bucket.environment.now + Self.searchTimeout
         run(in: searches, on: pointer, completion: completion) { [self] completion in
-            guard bucket.environment.nowMs < deadlineMs else {
+            guard bucket.environment.now < deadline else {
                 return completion(.failure(.other("too many searches by time are waiting for the bucket")))
             }
             switch search {

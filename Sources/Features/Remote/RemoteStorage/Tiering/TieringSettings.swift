@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletLogStorage
 
 /// The settings of a tiered topic that concern its part of the bucket.
@@ -28,9 +29,7 @@ extension TieringSettings {
 
     /// The oldest entries of a manifest that retention does not keep. If the last of them is a page, that is true only of
     /// some of its extents: it has to be replaced by them, and the question repeated.
-    ///
-    /// - Parameter now: milliseconds since 1970.
-    func expiredEntries(of manifest: Manifest, now: Int64) -> ArraySlice<ManifestEntry> {
+    func expiredEntries(of manifest: Manifest, now: WallTime) -> ArraySlice<ManifestEntry> {
         var surplus = retentionBytes.map { manifest.size - $0 } ?? -1
         var count = 0
         for entry in manifest.entries {
@@ -44,8 +43,8 @@ extension TieringSettings {
         return manifest.entries.prefix(count)
     }
 
-    private func isExpired(_ entry: ManifestEntry, now: Int64) -> Bool {
+    private func isExpired(_ entry: ManifestEntry, now: WallTime) -> Bool {
         guard let retentionMs else { return false }
-        return entry.index.retentionTimestamp < now - retentionMs
+        return entry.index.retentionTimestamp < now.timestamp - retentionMs
     }
 }

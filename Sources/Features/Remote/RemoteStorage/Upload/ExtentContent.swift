@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletLogStorage
 import MartletMetadata
 import MartletRecords
@@ -71,9 +72,7 @@ struct ExtentContent {
     }
 
     /// Adds the batches to the summary of those before them, which shows what they abort.
-    ///
-    /// - Parameter now: milliseconds since 1970.
-    mutating func summarize(into summary: inout LogSummary, now: Int64) {
+    mutating func summarize(into summary: inout LogSummary, now: WallTime) {
         var aborted: [AbortedTransaction] = []
         bytes.withUnsafeBytes { memory in
             var batches = RecordBatches(memory)
@@ -84,7 +83,7 @@ struct ExtentContent {
         setAborts(aborted)
         index.lastStableOffset = summary.firstUnstableOffset ?? offsets.upperBound
         let hasAllTimestamps = index.maxTimestamp >= 0 && !lacksTimestamps
-        index.retentionTimestamp = hasAllTimestamps ? index.maxTimestamp : max(index.maxTimestamp, now)
+        index.retentionTimestamp = hasAllTimestamps ? index.maxTimestamp : max(index.maxTimestamp, now.timestamp)
     }
 
     /// Takes over what is known of the extents with the same records, which a merge replaces.

@@ -48,7 +48,7 @@ final class FullCopy {
 
     private func write(_ content: ExtentContent, completion: @escaping RemoteCompletion<Void>) {
         var content = content
-        content.summarize(into: &summary, now: writer.bucket.environment.wallClockMs)
+        content.summarize(into: &summary, now: writer.bucket.environment.wallTime)
         writer.write(content.payload) { [self, content] result in
             completion(result.map { extents.append(content.entry(.extent, at: $0)) })
         }

@@ -31,7 +31,7 @@ final class LogRewriter {
         case queued
         case running(round: Int64)
         case finished(Rewrite)
-        case backingOff(LedPartition, wasFullCopy: Bool, until: Int64, failures: Int)
+        case backingOff(LedPartition, wasFullCopy: Bool, until: MonotonicTime, failures: Int)
     }
 
     private let logs: any LeaderLogs
@@ -57,7 +57,7 @@ final class LogRewriter {
             return
         // A full copy repairs what has made a merge fail, and must not wait for it.
         case .backingOff(partition, let wasFullCopy, let end, let failures) where wasFullCopy || plan != .fullCopy:
-            guard bucket.environment.nowMs >= end else { return }
+            guard bucket.environment.now >= end else { return }
             attempt = failures + 1
         case .backingOff, nil:
             break
@@ -80,7 +80,7 @@ final class LogRewriter {
             case .failure(let error):
                 // A bucket that is away lets the rounds fail too, which then begin no rewrite.
                 let failures = error.isOfRequest ? 1 : attempt
-                let end = bucket.environment.nowMs + Self.backoff.wait(afterFailures: failures).milliseconds
+                let end = bucket.environment.now + Self.backoff.wait(afterFailures: failures)
                 states[partition.key] = .backingOff(
                     partition, wasFullCopy: plan == .fullCopy, until: end, failures: failures)
                 onFailure(partition.key, error)

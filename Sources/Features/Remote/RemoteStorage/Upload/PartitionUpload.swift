@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletController
 import MartletLogStorage
 import MartletMetadata
@@ -92,7 +93,7 @@ final class PartitionUpload {
     /// Removes the extents of a tiered partition that retention does not keep. The replicas then raise their logs' starts.
     ///
     /// - Returns: a page with such extents. `replacePage` has to follow, and then another call.
-    func enforceRetention(now: Int64) -> ManifestEntry? {
+    func enforceRetention(now: WallTime) -> ManifestEntry? {
         guard previous.isTiered, let manifest, let settings = cut.tiering else { return nil }
         let expired = settings.expiredEntries(of: manifest, now: now)
         if let lastExtent = expired.last(where: { $0.kind != .page }) {
@@ -117,18 +118,18 @@ final class PartitionUpload {
     }
 
     /// Completes the index of the next extent. `append` has to follow, unless the whole round fails.
-    func summarize(_ content: inout ExtentContent, now: Int64, expiryClockMs: Int64) {
-        var next = summary.take() ?? previousSummary(expiryClockMs: expiryClockMs)
+    func summarize(_ content: inout ExtentContent, now: WallTime, expiryTime: WallTime) {
+        var next = summary.take() ?? previousSummary(expiryTime: expiryTime)
         content.summarize(into: &next, now: now)
         summary = next
     }
 
     /// Producers expire by the timestamps of their records. That happens before a round's batches are added, so that a
     /// replica also recognizes the retries of a producer that has just written old records.
-    private func previousSummary(expiryClockMs: Int64) -> LogSummary {
+    private func previousSummary(expiryTime: WallTime) -> LogSummary {
         guard var summary = manifest?.summary else { preconditionFailure("a loaded manifest has a summary") }
         if let settings = cut.tiering {
-            summary.expireProducers(now: expiryClockMs, after: settings.producerExpirationMs)
+            summary.expireProducers(now: expiryTime, after: settings.producerExpirationMs)
         }
         return summary
     }
@@ -137,7 +138,7 @@ final class PartitionUpload {
     func storeSummary() {
         guard var summary = summary.take() else { return }
         // Only replicas of a tiered partition begin with the summary. For any other, the open transactions are enough.
-        if cut.tiering == nil { summary.expireProducers(now: .max, after: 0) }
+        if cut.tiering == nil { summary.expireProducers(now: .distantFuture, after: 0) }
         summary.removeEpochs(before: target.lowerBound)
         manifest?.encodedSummary = summary.encoded
     }

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletController
 import MartletMetadata
 
@@ -18,7 +19,7 @@ final class RoundUpload {
 
     private let uploads: [PartitionUpload]
     private let writer: ObjectWriter
-    private let deadlineMs: Int64
+    private let deadline: MonotonicTime
     private let logs: any LeaderLogs
     private let metadata: any MetadataChannel
     private let cache: ManifestCache
@@ -33,14 +34,14 @@ final class RoundUpload {
     /// Why partitions have stopped before their cuts.
     private(set) var problems: [(partition: PartitionKey, error: RemoteError)] = []
 
-    /// - Parameter deadlineMs: no further manifest is loaded and no further extent is read after this monotonic time.
+    /// - Parameter deadline: no further manifest is loaded and no further extent is read after this time.
     init(
-        _ uploads: [PartitionUpload], writer: ObjectWriter, deadlineMs: Int64, logs: any LeaderLogs,
+        _ uploads: [PartitionUpload], writer: ObjectWriter, deadline: MonotonicTime, logs: any LeaderLogs,
         metadata: any MetadataChannel, cache: ManifestCache, completion: @escaping RemoteCompletion<Void>
     ) {
         self.uploads = uploads
         self.writer = writer
-        self.deadlineMs = deadlineMs
+        self.deadline = deadline
         self.logs = logs
         self.metadata = metadata
         self.cache = cache
@@ -49,7 +50,7 @@ final class RoundUpload {
         manifestPacks = PackWriter(writer)
     }
 
-    private var isTimeUp: Bool { writer.bucket.environment.nowMs >= deadlineMs }
+    private var isTimeUp: Bool { writer.bucket.environment.now >= deadline }
 
     func run() {
         // Otherwise the same partitions would be left out of each round whose time does not suffice.
@@ -94,7 +95,7 @@ final class RoundUpload {
     }
 
     private func enforceRetention(of upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
-        guard let page = upload.enforceRetention(now: writer.bucket.environment.expiryClockMs), !isTimeUp else {
+        guard let page = upload.enforceRetention(now: writer.bucket.environment.expiryTime), !isTimeUp else {
             return done(.success(()))
         }
         writer.bucket.readExtents(ofPage: page) { [self] result in
@@ -150,7 +151,7 @@ final class RoundUpload {
             return done()
         }
         let clocks = writer.bucket.environment
-        upload.summarize(&content, now: clocks.wallClockMs, expiryClockMs: clocks.expiryClockMs)
+        upload.summarize(&content, now: clocks.wallTime, expiryTime: clocks.expiryTime)
         // The small rest of a busy partition is not packed. Its merge would cost a request too.
         let isPacked = content.bytes.count < ExtentContent.smallLimit && !upload.isBusy
         let written: RemoteCompletion<ObjectRange> = { [self, content] result in

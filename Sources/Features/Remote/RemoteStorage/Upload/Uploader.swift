@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletMetadata
 
 /// Uploads the partitions that one broker leads: their new records in each round, and rewrites between the rounds.
@@ -55,7 +56,7 @@ public final class Uploader {
         }
         let upload = RoundUpload(
             uploads, writer: ObjectWriter(bucket: bucket, store: store.id, round: round.number),
-            deadlineMs: bucket.environment.nowMs + timeLimitMs, logs: logs, metadata: metadata, cache: cache,
+            deadline: bucket.environment.now + .milliseconds(timeLimitMs), logs: logs, metadata: metadata, cache: cache,
             completion: finish)
         running = upload
         // Pointers must never refer to objects in another bucket than the one that the other brokers read.

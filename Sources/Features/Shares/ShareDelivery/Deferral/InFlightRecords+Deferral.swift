@@ -1,9 +1,8 @@
+import MartletClocks
 import MartletKafkaMessages
 
 /// In a group with an order or with delays, a fetch takes no new records. The leader scans the log ahead of the fetches
 /// instead. It *admits* each record to `ranges` when it may be delivered, and *defers* it until then.
-///
-/// `now` is in milliseconds of a monotonic clock, and `wall` in milliseconds since 1970.
 extension InFlightRecords {
     /// Takes the group's present settings. Call it before any other change of a loaded state.
     public mutating func adopt(_ rules: DeferralRules) {
@@ -19,13 +18,13 @@ extension InFlightRecords {
     public var hasDeferredRecords: Bool { !schedule.isEmpty || !keys.isEmpty }
 
     /// When the first scheduled record is due. The time has passed if that record waits for room among the admitted.
-    public var firstDueTime: Int64? { nextDueTime(after: .min) }
+    public var firstDueTime: WallTime? { nextDueTime(after: .distantPast) }
 
     /// The first time after `wall` at which a span or a key has its next record due.
-    public func nextDueTime(after wall: Int64) -> Int64? {
+    public func nextDueTime(after wall: WallTime) -> WallTime? {
         let scheduled = schedule.nextDueTime(after: wall)
         guard let keyed = keys.nextDueTime, keyed > wall else { return scheduled }
-        return min(keyed, scheduled ?? .max)
+        return min(keyed, scheduled ?? .distantFuture)
     }
 
     private var spanRules: ScheduleSpan.Rules {
@@ -35,7 +34,7 @@ extension InFlightRecords {
     // MARK: Scanning
 
     /// The offset in `readable` from which on the log has to be scanned for this purpose, if there is any.
-    public func nextScanOffset(for purpose: LogScan.Purpose, in readable: Range<Int64>, wall: Int64) -> Int64? {
+    public func nextScanOffset(for purpose: LogScan.Purpose, in readable: Range<Int64>, wall: WallTime) -> Int64? {
         switch purpose {
         case .newRecords:
             let isNeeded = deferralRules.needsScan && unreached == nil && readable.contains(nextOffset)
@@ -74,8 +73,8 @@ extension InFlightRecords {
     }
 
     /// The offsets of the scan's records whose time has not come, even if it is later than the group allows.
-    public func earlyOffsets(in scan: LogScan, wall: Int64) -> Set<Int64> {
-        let early = scan.records.filter { (deferralRules.delays.dueTime(of: $0) ?? wall) > wall }
+    public func earlyOffsets(in scan: LogScan, wall: WallTime) -> Set<Int64> {
+        let early = scan.records.filter { (deferralRules.delays.dueTime(of: $0) ?? .min) > wall.timestamp }
         return Set(early.map(\.offset))
     }
 
@@ -84,7 +83,7 @@ extension InFlightRecords {
     /// Admits the deferred records whose turn or time has come, and then goes on with the scanned ones.
     ///
     /// - Parameter localStartOffset: the records below it are only in the bucket of a tiered topic.
-    public mutating func admitRecords(now: Int64, wall: Int64, localStartOffset: Int64, rules: ShareRules) {
+    public mutating func admitRecords(now: MonotonicTime, wall: WallTime, localStartOffset: Int64, rules: ShareRules) {
         guard hasDeferredRecords || unreached != nil else { return }
         var admission = Admission(now: now, wall: wall, localStartOffset: localStartOffset, limit: rules.maximumLocks)
         for range in ranges where range.isAvailable(at: now) { admission.add(range.offsets) }
@@ -134,7 +133,7 @@ extension InFlightRecords {
             return true
         }
         if case .at(let due) = entry.time {
-            let scheduled = ScheduledRecord(due: due, offset: record.offset)
+            let scheduled = ScheduledRecord(due: WallTime(timestamp: due), offset: record.offset)
             if schedule.add(scheduled, under: spanRules, wall: admission.wall) { return true }
         }
         admit(entry, into: &admission)
@@ -158,12 +157,12 @@ extension InFlightRecords {
     private func stateWithoutTimestamp(
         at offset: Int64, requestedTime: ScannedRecord.RequestedTime, admission: Admission
     ) -> InFlightRange.State {
-        let record = ScannedRecord(offset: offset, timestamp: admission.wall, requestedTime: requestedTime)
+        let record = ScannedRecord(offset: offset, timestamp: admission.wall.timestamp, requestedTime: requestedTime)
         switch deferralRules.delays.deliveryTime(of: record) {
         case .immediately, .fromAdmission: return .available(from: admission.now)
         case .never(let reason): return .archiving(reason)
         case .at(let due):
-            let pause = max(due - admission.wall, 0)
+            let pause = max(WallTime(timestamp: due) - admission.wall, .zero)
             guard pause <= InFlightRange.longestPause else { return .archiving(.beyondLongestDelay) }
             return .available(from: admission.now + pause)
         }
@@ -189,7 +188,7 @@ extension InFlightRecords {
     // MARK: Reporting
 
     /// Why the partition has nothing to deliver although it has new records, if one of its limits is the reason.
-    public func reachedLimit(now: Int64) -> String? {
+    public func reachedLimit(now: MonotonicTime) -> String? {
         guard unreached != nil, count(where: { $0.isAcquired || $0.isAvailable(at: now) }) == 0 else { return nil }
         if keys.queues.count >= KeyQueues.maximumCount {
             return "\(keys.queues.count) keys wait for a dead, retrying or scheduled record, which is the limit"
@@ -198,7 +197,7 @@ extension InFlightRecords {
     }
 
     /// Counts the deferred records. Its cost grows with the number of keys.
-    public func deferralReport(wall: Int64) -> DeferralReport {
+    public func deferralReport(wall: WallTime) -> DeferralReport {
         var report = DeferralReport()
         report.startOffset = schedule.startOffset ?? .max
         report.scheduledCount = schedule.count(dueAfter: wall)
@@ -217,7 +216,7 @@ extension InFlightRecords {
     }
 
     /// The keys that cannot go on, in no particular order.
-    public func blockedKeys(wall: Int64) -> [BlockedKey] {
+    public func blockedKeys(wall: WallTime) -> [BlockedKey] {
         keys.queues.values.compactMap { queue in
             guard let offset = queue.current else {
                 guard let due = queue.dueTime, due > wall, queue.waitingCount > 1 else { return nil }
@@ -237,8 +236,8 @@ extension InFlightRecords {
 ///
 /// Those in the bucket are counted apart. While it is away, they would otherwise take the room of those on the disk.
 private struct Admission {
-    let now: Int64
-    let wall: Int64
+    let now: MonotonicTime
+    let wall: WallTime
     let localStartOffset: Int64
     let limit: Int64
     var localCount: Int64 = 0
@@ -261,8 +260,8 @@ public struct DeferralReport {
     public var scheduledCount: Int64 = 0
     /// The others, which wait for the workers.
     public var lagCount: Int64 = 0
-    /// In milliseconds since 1970; nil if nothing is scheduled.
-    public var nextDueTime: Int64?
+    /// Nil if nothing is scheduled.
+    public var nextDueTime: WallTime?
 }
 
 /// A key whose records wait for one of them. The group knows only the key's hash, but the log has the key itself.

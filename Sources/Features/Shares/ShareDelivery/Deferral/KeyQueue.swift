@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 
 /// The unfinished records of one key in an ordered group.
 ///
@@ -14,7 +15,7 @@ struct KeyQueue: Equatable, Sendable {
     /// The offset of the record whose turn it is. `InFlightRecords.ranges` has its state.
     var current: Int64?
     /// The time of the first waiting record, while nothing else keeps that from its turn.
-    var dueTime: Int64?
+    var dueTime: WallTime?
     /// How many records wait. It serves only reports, since the log may have lost some.
     private(set) var waitingCount: Int64 = 0
     /// The first waiting records.
@@ -114,7 +115,7 @@ struct KeyQueue: Equatable, Sendable {
         uncached = first..<first + length
         waitingCount = try cursor.varlong(atLeast: 0, atMost: nextOffset)
         let time = try cursor.varlong(atLeast: 0, atMost: .max)
-        if time > 0 { dueTime = time }
+        if time > 0 { dueTime = WallTime(timestamp: time) }
     }
 
     func write(to writer: inout ByteWriter, below nextOffset: Int64) {
@@ -128,6 +129,6 @@ struct KeyQueue: Equatable, Sendable {
         writer.writeVarlong(offsets.length)
         // It can exceed the offsets, since deleted records leave the count only when they are reported.
         writer.writeVarlong(min(waitingCount, nextOffset))
-        writer.writeVarlong(dueTime ?? 0)
+        writer.writeVarlong(dueTime?.timestamp ?? 0)
     }
 }

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletCollections
 
 /// The keys that have unfinished records in an ordered group. It decides which record of a key is delivered next.
@@ -8,7 +9,7 @@ import MartletCollections
 struct KeyQueues: Equatable, Sendable {
     /// Says when to look at a key again, whose first record is not due.
     private struct Timer: Equatable, Sendable {
-        let due: Int64
+        let due: WallTime
         let key: KeyHash
     }
 
@@ -39,7 +40,7 @@ struct KeyQueues: Equatable, Sendable {
 
     var isEmpty: Bool { queues.isEmpty }
     /// When the first record falls due that waits only for its time.
-    var nextDueTime: Int64? { timers.last?.due }
+    var nextDueTime: WallTime? { timers.last?.due }
 
     /// Whether it is the turn of the record at this offset in a key.
     func isCurrent(_ offset: Int64) -> Bool { keysByOffset[offset] != nil }
@@ -85,7 +86,7 @@ struct KeyQueues: Equatable, Sendable {
     }
 
     /// Removes a waiting record whose turn and time have come, and makes it the current record of its key.
-    mutating func popNext(wall: Int64) -> KeyQueue.Entry? {
+    mutating func popNext(wall: WallTime) -> KeyQueue.Entry? {
         while let timer = timers.last, timer.due <= wall {
             timers.removeLast()
             candidates.append(timer.key)
@@ -96,14 +97,17 @@ struct KeyQueues: Equatable, Sendable {
         return nil
     }
 
-    private mutating func popFirst(of key: KeyHash, wall: Int64) -> KeyQueue.Entry? {
+    private mutating func popFirst(of key: KeyHash, wall: WallTime) -> KeyQueue.Entry? {
         guard let index = queues.index(forKey: key) else { return nil }
         if isOrdered, queues.values[index].current != nil { return nil }
         guard let entry = queues.values[index].cached.first else {
             if queues.values[index].isEmpty { queues.remove(at: index) }
             return nil
         }
-        if case .at(let due) = entry.time, due > wall, !PlantedBug.nextRecordOfKeyIgnoresItsTime.isOn {
+        if case .at(let timestamp) = entry.time, timestamp > wall.timestamp,
+            !PlantedBug.nextRecordOfKeyIgnoresItsTime.isOn
+        {
+            let due = WallTime(timestamp: timestamp)
             queues.values[index].dueTime = due
             let position = timers.partitionPoint { $0.due <= due }
             timers.insert(Timer(due: due, key: key), at: position)

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 
 /// The records of a partition that wait for their time, apart from those that `KeyQueues` has.
 ///
@@ -13,7 +14,7 @@ struct Schedule: Equatable, Sendable {
     private var isLastSpanOpen = false
     /// No scheduled record is due before this time. Like `isRescanning`, it saves each fetch and each acknowledgement
     /// several walks over the spans.
-    private(set) var nextDueTime: Int64?
+    private(set) var nextDueTime: WallTime?
     /// Whether the scan of some span is under way.
     private var isRescanning = false
     /// Whether the last span has got records that are not sorted yet.
@@ -25,18 +26,18 @@ struct Schedule: Equatable, Sendable {
     var count: Int64 { spans.indices.reduce(0) { $0 + spans[$1].count } }
 
     /// How many records are not due yet. While due records wait in large numbers, it may be too high.
-    func count(dueAfter wall: Int64) -> Int64 {
+    func count(dueAfter wall: WallTime) -> Int64 {
         guard mayHaveRecords(dueBy: wall) else { return count }
         return spans.reduce(0) { $0 + $1.count(dueAfter: wall) }
     }
 
     /// The first time after `wall` at which a span has its next record due.
-    func nextDueTime(after wall: Int64) -> Int64? {
+    func nextDueTime(after wall: WallTime) -> WallTime? {
         guard mayHaveRecords(dueBy: wall) else { return nextDueTime }
         return spans.lazy.map(\.nextDueTime).filter { $0 > wall }.min()
     }
 
-    private func mayHaveRecords(dueBy time: Int64) -> Bool { (nextDueTime ?? .max) <= time }
+    private func mayHaveRecords(dueBy time: WallTime) -> Bool { (nextDueTime ?? .distantFuture) <= time }
 
     /// Derives `nextDueTime` and `isRescanning` from the spans, after any change of them.
     private mutating func summarizeSpans() {
@@ -64,7 +65,7 @@ struct Schedule: Equatable, Sendable {
     /// Takes a record that the group has just reached. Call `finishAdding()` after the last of them.
     ///
     /// - Returns: false if the record is due, and needs no place in the schedule.
-    mutating func add(_ record: ScheduledRecord, under rules: ScheduleSpan.Rules, wall: Int64) -> Bool {
+    mutating func add(_ record: ScheduledRecord, under rules: ScheduleSpan.Rules, wall: WallTime) -> Bool {
         if let start = spans.last?.offsets.lowerBound, record.offset - start >= longestSpan { isLastSpanOpen = false }
         let last = spans.count - 1
         // Even a due record has to join: the next scan of the span would take it for a scheduled one.
@@ -93,7 +94,7 @@ struct Schedule: Equatable, Sendable {
 
     /// Removes the earliest record that is due, in memory and wanted, and returns its offset. A record that is not wanted
     /// keeps the rest of its span waiting.
-    mutating func popFirst(dueBy wall: Int64, where isWanted: (_ offset: Int64) -> Bool) -> Int64? {
+    mutating func popFirst(dueBy wall: WallTime, where isWanted: (_ offset: Int64) -> Bool) -> Int64? {
         guard mayHaveRecords(dueBy: wall) else { return nil }
         var earliest: (index: Int, record: ScheduledRecord)?
         for index in spans.indices {
@@ -117,8 +118,8 @@ struct Schedule: Equatable, Sendable {
     // MARK: Scanning
 
     /// The offset at which the most urgent span has to be scanned, of those that lie in `readable`.
-    func nextScanOffset(in readable: Range<Int64>, wall: Int64) -> Int64? {
-        guard isRescanning || mayHaveRecords(dueBy: wall + ScheduleSpan.scanLeadMs) else { return nil }
+    func nextScanOffset(in readable: Range<Int64>, wall: WallTime) -> Int64? {
+        guard isRescanning || mayHaveRecords(dueBy: wall + ScheduleSpan.scanLead) else { return nil }
         let candidates = spans.lazy.filter { $0.needsScan(wall: wall) && readable.contains($0.scanOffset) }
         return candidates.min { $0.nextDueTime < $1.nextDueTime }?.scanOffset
     }

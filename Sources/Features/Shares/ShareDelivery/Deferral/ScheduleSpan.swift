@@ -1,11 +1,11 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletCollections
 
 /// A record that waits for its time. Records leave the schedule in this type's order.
 struct ScheduledRecord: Comparable, Sendable {
-    /// In milliseconds since 1970.
-    let due: Int64
+    let due: WallTime
     let offset: Int64
 
     static func < (left: Self, right: Self) -> Bool { (left.due, left.offset) < (right.due, right.offset) }
@@ -37,16 +37,16 @@ struct ScheduleSpan: Equatable, Sendable {
     }
 
     /// Records are looked for so long before they are due.
-    static let scanLeadMs: Int64 = 30_000
+    static let scanLead = Interval.seconds(30)
 
     let rules: Rules
     private(set) var offsets: Range<Int64>
     /// The last record that has left the span.
-    private(set) var watermark = ScheduledRecord(due: -1, offset: 0)
+    private(set) var watermark = ScheduledRecord(due: WallTime(timestamp: -1), offset: 0)
     /// How many records are scheduled. It serves only reports, since the log may have lost some.
     private(set) var count: Int64 = 1
     /// No record is due after this time.
-    private var lastDueTime: Int64
+    private var lastDueTime: WallTime
     private var cached = EarliestRecords()
     private var rescan: Rescan?
 
@@ -61,10 +61,10 @@ struct ScheduleSpan: Equatable, Sendable {
     /// The earliest record, if it is in memory.
     var first: ScheduledRecord? { cached.records.first }
     /// No record is due before this time.
-    var nextDueTime: Int64 { (first ?? cached.horizon)?.due ?? lastDueTime }
+    var nextDueTime: WallTime { (first ?? cached.horizon)?.due ?? lastDueTime }
 
     /// Takes records that are not in memory as not due, unless all are due.
-    func count(dueAfter wall: Int64) -> Int64 {
+    func count(dueAfter wall: WallTime) -> Int64 {
         guard lastDueTime > wall else { return 0 }
         let dueCount = cached.records.partitionPoint { $0.due > wall } - cached.records.startIndex
         return max(count - Int64(dueCount), 0)
@@ -111,10 +111,10 @@ struct ScheduleSpan: Equatable, Sendable {
 
     var isRescanning: Bool { rescan != nil }
 
-    func needsScan(wall: Int64) -> Bool {
+    func needsScan(wall: WallTime) -> Bool {
         guard !isRescanning else { return true }
         guard let horizon = cached.horizon else { return false }
-        return cached.records.count <= cacheLimit / 2 && horizon.due <= wall + Self.scanLeadMs
+        return cached.records.count <= cacheLimit / 2 && horizon.due <= wall + Self.scanLead
     }
 
     /// Begins a scan, although the next records may be known.
@@ -144,7 +144,7 @@ struct ScheduleSpan: Equatable, Sendable {
     func scheduledRecord(for scanned: ScannedRecord) -> ScheduledRecord? {
         if rules.excludesKeys, scanned.key != nil { return nil }
         guard case .at(let due) = rules.delays.deliveryTime(of: scanned) else { return nil }
-        let record = ScheduledRecord(due: due, offset: scanned.offset)
+        let record = ScheduledRecord(due: WallTime(timestamp: due), offset: scanned.offset)
         if PlantedBug.watermarkIgnoresOffset.isOn, record.due == watermark.due { return nil }
         return record > watermark ? record : nil
     }
@@ -168,10 +168,10 @@ struct ScheduleSpan: Equatable, Sendable {
         delays.longest = try cursor.varlong(atLeast: 0, atMost: ScannedRecord.latestTimestamp)
         delays.retention = try cursor.varlong()
         rules = Rules(delays: delays, excludesKeys: try cursor.bool())
-        watermark = ScheduledRecord(due: try cursor.varlong(), offset: try cursor.varlong())
+        watermark = ScheduledRecord(due: WallTime(timestamp: try cursor.varlong()), offset: try cursor.varlong())
         count = try cursor.varlong(atLeast: 0, atMost: offsets.length)
-        cached = EarliestRecords(noneDueBefore: try cursor.varlong())
-        lastDueTime = try cursor.varlong()
+        cached = EarliestRecords(noneDueBefore: WallTime(timestamp: try cursor.varlong()))
+        lastDueTime = WallTime(timestamp: try cursor.varlong())
     }
 
     func write(to writer: inout ByteWriter, after previousEnd: Int64) {
@@ -180,11 +180,11 @@ struct ScheduleSpan: Equatable, Sendable {
         writer.writeVarlong(rules.delays.longest)
         writer.writeVarlong(rules.delays.retention)
         writer.write(rules.excludesKeys)
-        writer.writeVarlong(watermark.due)
+        writer.writeVarlong(watermark.due.timestamp)
         writer.writeVarlong(watermark.offset)
         writer.writeVarlong(min(count, offsets.length))
-        writer.writeVarlong(nextDueTime)
-        writer.writeVarlong(lastDueTime)
+        writer.writeVarlong(nextDueTime.timestamp)
+        writer.writeVarlong(lastDueTime.timestamp)
     }
 }
 
@@ -199,7 +199,7 @@ private struct EarliestRecords: Equatable, Sendable {
     init() {}
 
     /// Makes a cache that has none of the set's records.
-    init(noneDueBefore time: Int64) { horizon = ScheduledRecord(due: time, offset: -1) }
+    init(noneDueBefore time: WallTime) { horizon = ScheduledRecord(due: time, offset: -1) }
 
     /// Whether the set may have the record. The cache has to be sorted.
     func mayContain(_ record: ScheduledRecord) -> Bool {

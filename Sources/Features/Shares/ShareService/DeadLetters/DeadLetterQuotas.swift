@@ -13,8 +13,7 @@ final class DeadLetterQuotas {
     private struct Pause {
         /// In bytes per second. The pause ends when the quota gets another limit.
         let limit: Double
-        /// In milliseconds of the monotonic clock.
-        let end: Int64
+        let end: MonotonicTime
     }
 
     private let quotas: ShardQuotas
@@ -31,7 +30,7 @@ final class DeadLetterQuotas {
     func problem(of users: [ActingUser]) -> String? {
         for user in users {
             guard let quota = quota(.produce, of: user), let pause = pauses[quota.key] else { continue }
-            guard pause.limit == quota.limit, pause.end > loop.nowMs else { continue }
+            guard pause.limit == quota.limit, pause.end > loop.now else { continue }
             return "\(user.principal) has used up the quota \(QuotaKind.produce.quotaName)"
         }
         return nil
@@ -53,7 +52,7 @@ final class DeadLetterQuotas {
             let pauseMs = min(quotas.record(Double(bytes), of: quota), Int64(Int32.max))
             guard pauseMs > 0 else { continue }
             quotas.throttled(quota.key, ms: pauseMs)
-            pauses[quota.key] = Pause(limit: quota.limit, end: loop.nowMs + pauseMs)
+            pauses[quota.key] = Pause(limit: quota.limit, end: loop.now + .milliseconds(pauseMs))
         }
     }
 
@@ -63,7 +62,7 @@ final class DeadLetterQuotas {
         return found.first.map { MutationLimit(quota: $0, isStrict: true) }
     }
 
-    func removeEndedPauses() { pauses = pauses.filter { $0.value.end > loop.nowMs } }
+    func removeEndedPauses() { pauses = pauses.filter { $0.value.end > loop.now } }
 
     private func quota(_ kind: QuotaKind, of user: ActingUser) -> ClientQuota? {
         quotas.table.quota(kind, user: user.principal.name, clientID: user.clientID)

@@ -157,7 +157,7 @@ private struct DeadLetterAttempt {
         let limits = DeadLetters.Limits(
             copiesRecords: partition.rules.copiesRecords, maxMessageBytes: largestBatch,
             segmentBytes: entry.configuration.segmentBytes, requestBytes: environment.settings.maximumRequestBytes)
-        let timestamp = environment.loop.wallClockMs
+        let timestamp = environment.loop.wallTime.timestamp
         environment.loop.run(
             patientlyOn: environment.writer.pool,
             job: { [letters] in letters.batch(from: originals, below: end, limits: limits, timestamp: timestamp) }

@@ -121,12 +121,12 @@ struct DescribeShareGroupOffsetsHandler {
         // If the leader has not loaded the state yet, the row shows what the leader will make of it.
         let hasDiverged = leader.divergingOffset >= 0
         let isOutdated = hasDiverged || state.startOffset < leader.logStartOffset || state.scheduledCount > 0
-        let wall = context.shard.loop.wallClockMs
-        if !isLive, isOutdated, var records = try? InFlightRecords(state, now: 0, wall: wall) {
+        let wall = context.shard.loop.wallTime
+        if !isLive, isOutdated, var records = try? InFlightRecords(state, now: .zero, wall: wall) {
             if hasDiverged { records.rewind(to: leader.divergingOffset) }
             row.startOffset = records.startOffset
             records.skipDeleted(below: leader.logStartOffset)
-            records.store(in: &state, now: 0, wall: wall)
+            records.store(in: &state, now: .zero, wall: wall)
         }
         if leader.errorCode == .none {
             let neverDelivered = max(leader.highWatermark &- state.nextOffset, 0)
@@ -152,8 +152,8 @@ struct DescribeShareGroupOffsetsHandler {
     }
 
     /// Returns nil if no record is deferred.
-    private func describeDeferral(in state: SharePartitionValue, wall: Int64) -> Response.Deferral? {
-        guard state.hasDeferredRecords, let records = try? InFlightRecords(state, now: 0, wall: wall) else {
+    private func describeDeferral(in state: SharePartitionValue, wall: WallTime) -> Response.Deferral? {
+        guard state.hasDeferredRecords, let records = try? InFlightRecords(state, now: .zero, wall: wall) else {
             return nil
         }
         let blocked = records.blockedKeys(wall: wall).sorted { left, right in
@@ -167,7 +167,8 @@ struct DescribeShareGroupOffsetsHandler {
             Response.BlockedKey(offset: $0.offset, reason: $0.reason.rawValue, waitingCount: $0.waitingCount)
         }
         return Response.Deferral(
-            scheduledCount: state.scheduledCount, nextDueTime: records.deferralReport(wall: wall).nextDueTime ?? -1,
+            scheduledCount: state.scheduledCount,
+            nextDueTime: records.deferralReport(wall: wall).nextDueTime?.timestamp ?? -1,
             lagStartOffset: state.lagStartOffset, blockedKeyCount: Int32(clamping: blocked.count), blockedKeys: listed)
     }
 }

@@ -9,12 +9,12 @@ import MartletShareDelivery
 /// Only a record's key and time tell whether it is deferred or finished, so the check reads the records.
 final class RedeliveryCheck {
     /// Below the 15 s for which the commands wait for a response.
-    private static let timeoutMs: Int64 = 10_000
+    private static let timeout = Interval.seconds(10)
 
     private let runs: [AcknowledgementRun]
     private let partition: SharePartition
     private let completion: (Result<[AcknowledgementRun], ShareError>) -> Void
-    private let deadline: Int64
+    private let deadline: MonotonicTime
     /// In ascending order.
     private var unchecked: ArraySlice<Int64>
     private var pending: Set<Int64> = []
@@ -38,7 +38,7 @@ final class RedeliveryCheck {
         self.partition = partition
         self.completion = completion
         unchecked = offsets[...]
-        deadline = partition.now + Self.timeoutMs
+        deadline = partition.now + Self.timeout
     }
 
     private func checkNext() {

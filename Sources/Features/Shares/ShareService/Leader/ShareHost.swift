@@ -181,7 +181,7 @@ final class ShareHost {
         guard !isStopped else { return nil }
         guard count < Self.maximumPartitions else {
             environment.log.warning(
-                "too many partitions of share groups are in use", at: environment.loop.nowMs,
+                "too many partitions of share groups are in use", at: environment.loop.now,
                 metadata: ["count": .init(count)])
             return nil
         }

@@ -45,7 +45,7 @@ extension SharePartition {
     // MARK: Effects
 
     private var leaderLog: ReplicaLeaderLog { ReplicaLeaderLog(hosted) }
-    private var writeDeadline: Int64 { now + environment.settings.writeTimeout }
+    private var writeDeadline: MonotonicTime { now + .milliseconds(environment.settings.writeTimeout) }
 
     private func perform(_ effects: [Storage.Effect]) {
         for effect in effects {
@@ -93,7 +93,7 @@ extension SharePartition {
         case .latest:
             perform(storage.startOffsetFound(end))
         case .byDuration(let age):
-            let timestamp = max(wall - age, 0)
+            let timestamp = max(wall.timestamp - age, 0)
             hosted.tiering.findRecord(notOlderThan: timestamp) { [self] outcome in
                 if case .success(let found) = outcome {
                     let offset = min(found?.offset ?? end, end)

@@ -22,10 +22,10 @@ final class SharePartition: PartitionSubscriber {
     static let noLocks = ShareError(
         .invalidRecordState, message: "The locks of this partition have ended: it was idle, or has a new leader.")
     /// A fetch without a session checks the claim if the last write is older than this.
-    private static let claimCheckIntervalMs: Int64 = 2_000
+    private static let claimCheckInterval = Interval.seconds(2)
     /// How often a state with delays is written while it has no members: while due records pile up, and otherwise.
-    private static let overdueWriteIntervalMs: Int64 = 10_000
-    private static let idleWriteIntervalMs: Int64 = 300_000
+    private static let overdueWriteInterval = Interval.seconds(10)
+    private static let idleWriteInterval = Interval.seconds(300)
 
     let group: Name
     let hosted: HostedPartition
@@ -48,7 +48,7 @@ final class SharePartition: PartitionSubscriber {
     /// The part of `InFlightRecords.deletedCount` that the metrics have, or that an earlier leader has reported.
     private var reportedDeletedCount: Int64 = 0
     /// Runs until the next lock or pause ends, or the next record is due.
-    private var timer: (deadline: Int64, token: DeadlineToken)?
+    private var timer: (deadline: MonotonicTime, token: DeadlineToken)?
 
     init(group: Name, hosted: HostedPartition, environment: ShareEnvironment) {
         self.group = group
@@ -58,9 +58,9 @@ final class SharePartition: PartitionSubscriber {
         hosted.replica.consumers.subscribe(self)
     }
 
-    var now: Int64 { environment.loop.nowMs }
-    /// In milliseconds since 1970.
-    var wall: Int64 { environment.loop.wallClockMs }
+    /// Adjacent ranges merge only if their locks or pauses end at the same time, so a finer clock would leave more ranges.
+    var now: MonotonicTime { environment.loop.now.startOfMillisecond }
+    var wall: WallTime { environment.loop.wallTime }
     var isClosed: Bool { storage.state == .closed }
     var hasMembers: Bool { !contenders.isEmpty }
     /// The offset below which the group may read.
@@ -75,7 +75,7 @@ final class SharePartition: PartitionSubscriber {
             guard case .acquired(let member, let lockEnd) = range.state else { continue }
             let holder = ShareStateResponse.Holder(
                 memberId: member.text, firstOffset: range.offsets.lowerBound, lastOffset: range.offsets.upperBound - 1,
-                deliveryCount: range.deliveries, remainingMs: max(lockEnd - now, 0))
+                deliveryCount: range.deliveries, remainingMs: max((lockEnd - now).milliseconds, 0))
             result.holders.append(holder)
         }
         return result
@@ -107,7 +107,7 @@ final class SharePartition: PartitionSubscriber {
         } else {
             // All workers without a session count as one member.
             let isNewMember = contenders.register("", session: 0, now: now)
-            isClaimInDoubt = isNewMember || now - storage.lastWriteTime > Self.claimCheckIntervalMs
+            isClaimInDoubt = isNewMember || now - storage.lastWriteTime > Self.claimCheckInterval
         }
         if records == nil {
             // A worker without a session sends no heartbeat, which would have created the group.
@@ -306,16 +306,16 @@ final class SharePartition: PartitionSubscriber {
     private func scheduleTimer() {
         var deadline = records?.nextDeadline(after: now)
         // A later time is left to `sweep`, since the wall clock may jump meanwhile.
-        if let due = records?.nextDueTime(after: wall), due <= wall + 2_000 {
-            deadline = min(deadline ?? .max, now + due - wall)
+        if let due = records?.nextDueTime(after: wall), due <= wall + .seconds(2) {
+            deadline = min(deadline ?? .distantFuture, now + (due - wall))
         }
         guard let deadline else { return }
         if let timer {
             guard deadline < timer.deadline else { return }
             environment.loop.cancel(timer.token)
         }
-        let delay = max(deadline - now, 1)
-        let token = environment.loop.schedule(after: .milliseconds(delay)) { [self] in timerEnded() }
+        let delay = max(deadline - now, .milliseconds(1))
+        let token = environment.loop.schedule(after: delay) { [self] in timerEnded() }
         timer = (deadline, token)
     }
 
@@ -382,8 +382,8 @@ final class SharePartition: PartitionSubscriber {
 
     /// Keeps the coordinator's metrics of the lag current. If the group was deleted, the write closes the partition.
     private func refreshStoredState() {
-        let hasDueRecords = (records?.firstDueTime ?? .max) <= wall
-        let interval = hasDueRecords ? Self.overdueWriteIntervalMs : Self.idleWriteIntervalMs
+        let hasDueRecords = (records?.firstDueTime ?? .distantFuture) <= wall
+        let interval = hasDueRecords ? Self.overdueWriteInterval : Self.idleWriteInterval
         if now - storage.lastWriteTime >= interval { checkClaim() }
     }
 

@@ -20,10 +20,12 @@ enum DescribeClientTelemetryHandler {
         let clientID = try context.decode(DescribeClientTelemetryRequest.self).clientId
         let seesCluster = context.sees(.describe, on: .cluster)
         let owner = seesCluster ? nil : context.principal.description
-        let nowMs = context.shard.loop.wallClockMs
-        var response = Response(isEnabled: service.isEnabled, nowMs: nowMs)
+        let now = context.shard.loop.wallTime
+        var response = Response(isEnabled: service.isEnabled, nowMs: now.timestamp)
         if seesCluster || context.sees(.describeConfigs, on: .cluster) {
-            let watches = service.subscriptions.watches.filter { $0.endMs > nowMs && $0.isOf(clientID: clientID) }
+            let watches = service.subscriptions.watches.filter {
+                $0.endMs > now.timestamp && $0.isOf(clientID: clientID)
+            }
             response.watchEndsMs = watches.map(\.endMs)
         }
         let respond: (Response) -> Void = context.respondLater()
@@ -31,17 +33,17 @@ enum DescribeClientTelemetryHandler {
             let instances = collector.store.instances.filter { $0.client.clientID == clientID }
             reply(instances.filter { owner == nil || $0.client.principal == owner })
         } completion: { instances in
-            let newest = instances.sorted { $0.reportedMs > $1.reportedMs }.prefix(maximumInstances)
-            response.instances = newest.map { describe($0, nowMs: nowMs) }
+            let newest = instances.sorted { $0.reportedAt > $1.reportedAt }.prefix(maximumInstances)
+            response.instances = newest.map { describe($0, now: now) }
             response.omittedInstances = Int32(instances.count - newest.count)
             respond(response)
         }
     }
 
-    private static func describe(_ instance: StoredInstance, nowMs: Int64) -> Response.ReportingInstance {
+    private static func describe(_ instance: StoredInstance, now: WallTime) -> Response.ReportingInstance {
         Response.ReportingInstance(
             instanceId: instance.client.id, software: instance.client.software, host: instance.client.host,
-            reportedMs: instance.reportedMs, isCurrent: instance.isCurrent(nowMs: nowMs),
+            reportedMs: instance.reportedAt.timestamp, isCurrent: instance.isCurrent(now: now),
             problem: instance.refusal?.reason,
             figures: instance.figures.map { Response.ReportedFigure(name: $0.figure.rawValue, value: $0.value) })
     }

@@ -43,13 +43,13 @@ enum PushTelemetryHandler {
     ) -> ErrorCode? {
         guard request.subscriptionId == assignment.id else { return .unknownSubscriptionId }
         let session = context.session.identity.number
-        let nowMs = context.shard.loop.nowMs
+        let now = context.shard.loop.now
         let history = service.pushHistories[session]
-        if let error = history?.refusal(ofPushFor: assignment, isTerminating: request.terminating, nowMs: nowMs) {
+        if let error = history?.refusal(ofPushFor: assignment, isTerminating: request.terminating, now: now) {
             return error
         }
         service.pushHistories[session] = PushHistory(
-            assignment: assignment, isTerminating: request.terminating, timeMs: nowMs)
+            assignment: assignment, isTerminating: request.terminating, time: now)
         return nil
     }
 

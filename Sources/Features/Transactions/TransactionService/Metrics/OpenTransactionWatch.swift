@@ -18,8 +18,7 @@ final class OpenTransactionWatch {
     /// A transaction, identified by its first offset, and when it was first seen to be its partition's oldest.
     private struct Sighting {
         let firstOffset: Int64
-        /// In milliseconds of the monotonic clock.
-        let since: Int64
+        let since: MonotonicTime
     }
 
     private let loop: EventLoop
@@ -40,11 +39,13 @@ final class OpenTransactionWatch {
         topics.forEachHosted { hosted in
             guard let producer = hosted.log.oldestOpenTransaction, let start = producer.transactionStart else { return }
             let key = hosted.key
-            var since = loop.nowMs
+            var since = loop.now
             if let earlier = before[key], earlier.firstOffset == start { since = earlier.since }
             seen[key] = Sighting(firstOffset: start, since: since)
             if hosted.replica.isLeader {
-                held.append(HeldPartition(id: hosted.id, producerID: producer.id, milliseconds: loop.nowMs - since))
+                held.append(
+                    HeldPartition(id: hosted.id, producerID: producer.id, milliseconds: (loop.now - since).milliseconds)
+                )
             }
         }
         return held

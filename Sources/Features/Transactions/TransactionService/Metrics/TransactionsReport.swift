@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCoordination
 import MartletMetrics
 import MartletTransactionCoordinator
@@ -35,16 +36,14 @@ struct TransactionsReport: Sendable {
     private(set) var latePartitions = 0
 
     /// Adds the transactions of the shard's coordinators.
-    ///
-    /// - Parameter now: milliseconds since 1970.
-    mutating func add(_ tables: [TransactionTable], at now: Int64) {
+    mutating func add(_ tables: [TransactionTable], at now: WallTime) {
         for table in tables {
             ids += table.count
             bytes += table.byteCount
             for id in table.open {
                 guard let transaction = table[id] else { continue }
                 open[transaction.state, default: 0] += 1
-                let age = now - transaction.startTime
+                let age = now.timestamp - transaction.startTime
                 if age >= Self.minimumAge {
                     oldest.append(OpenTransaction(id: id, transaction: transaction, milliseconds: age))
                 }

@@ -1,3 +1,4 @@
+import MartletClocks
 import MartletConfiguration
 import Testing
 
@@ -9,7 +10,7 @@ import Testing
 
 /// The findings of `martlet doctor` about log directories.
 struct DirectoryDiagnosisTests {
-    private static let now: Int64 = 1_790_000_000_000
+    private static let now = WallTime(timestamp: 1_790_000_000_000)
 
     private static func healthy(_ path: String = "/data") -> DirectoryFacts {
         var facts = DirectoryFacts(path: path)
@@ -17,7 +18,7 @@ struct DirectoryDiagnosisTests {
         facts.files = (1_000_000, 900_000)
         facts.mount = Mount.holding("/", in: "27 1 254:0 / / rw,relatime - ext4 /dev/vda rw")
         facts.syncs = [900_000, 1_100_000, 40_000_000]
-        facts.latestChange = now
+        facts.latestChange = now.timestamp
         facts.nodeId = 1
         return facts
     }
@@ -80,7 +81,7 @@ struct DirectoryDiagnosisTests {
         ("error disk.full", { $0.space = (100 << 30, 1 << 20) }),
         ("warning disk.space", { $0.space = (100 << 30, 4 << 30) }),
         ("warning disk.files", { $0.files = (1_000_000, 40_000) }),
-        ("error clock.behind", { $0.latestChange = now + 61_000 }),
+        ("error clock.behind", { $0.latestChange = now.timestamp + 61_000 }),
         (
             "warning disk.memory",
             {

@@ -1,6 +1,7 @@
 import MartletArgumentParsing
 import MartletBytes
 import MartletKafkaProtocol
+import MartletTestSupport
 import Testing
 
 @testable import MartletAdminCore

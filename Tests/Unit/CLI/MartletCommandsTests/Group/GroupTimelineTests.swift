@@ -1,5 +1,6 @@
 import MartletArgumentParsing
 import MartletBytes
+import MartletTestSupport
 import MartletTesting
 import Testing
 

@@ -11,10 +11,10 @@ import Testing
 
     @Test func aTokenHasOneKeyOnePurposeAndAnEnd() {
         let token = signer.sign([7], for: .cursor, until: 100)
-        #expect(signer.verify(token, for: .cursor, nowMs: 99)?.content == [7])
-        #expect(signer.verify(token, for: .cursor, nowMs: 100) == nil)
-        #expect(TokenSigner(secret: [2]).verify(token, for: .cursor, nowMs: 0) == nil)
-        #expect(signer.verify(token.replacing("cursor.", with: "session."), for: .session, nowMs: 0) == nil)
+        #expect(signer.verify(token, for: .cursor, now: 99)?.content == [7])
+        #expect(signer.verify(token, for: .cursor, now: 100) == nil)
+        #expect(TokenSigner(secret: [2]).verify(token, for: .cursor, now: 0) == nil)
+        #expect(signer.verify(token.replacing("cursor.", with: "session."), for: .session, now: 0) == nil)
     }
 
     @Test func noByteCanBeChangedOrCut() throws {
@@ -23,7 +23,7 @@ import Testing
             var changed = bytes
             changed[place] ^= 1
             for forged in [changed[...], bytes[..<place]] {
-                #expect(signer.verify("cursor." + Base64.encode(url: forged), for: .cursor, nowMs: -1) == nil)
+                #expect(signer.verify("cursor." + Base64.encode(url: forged), for: .cursor, now: -1) == nil)
             }
         }
     }

@@ -1,8 +1,10 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletTestSupport
 import MartletTranscripts
 import Testing
 
@@ -41,7 +43,9 @@ final class GroupBench {
 
     var machine: GroupMachine { coordinator.machine }
 
-    private var time: CoordinatorTime { CoordinatorTime(clock: now, wall: 1_000_000_000 + now) }
+    private var time: CoordinatorTime {
+        CoordinatorTime(clock: MonotonicTime(milliseconds: now), wall: WallTime(timestamp: 1_000_000_000 + now))
+    }
 
     // MARK: Asking
 
@@ -110,8 +114,8 @@ final class GroupBench {
     /// Advances the clock, and handles each deadline on the way.
     func pass(_ milliseconds: Int64) throws {
         let end = now + milliseconds
-        while let next = coordinator.nextDeadline, next <= end {
-            now = max(now, next)
+        while let next = coordinator.nextDeadline, next <= MonotonicTime(milliseconds: end) {
+            now = max(now, (next - MonotonicTime.zero).millisecondsRoundedUp)
             coordinator.wake(at: time)
             try settle()
         }

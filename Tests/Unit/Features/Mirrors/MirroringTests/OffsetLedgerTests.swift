@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletMirroring
+import MartletTestSupport
 import Testing
 
 struct OffsetLedgerTests {

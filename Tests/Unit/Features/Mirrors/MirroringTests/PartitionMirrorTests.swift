@@ -1,7 +1,9 @@
 import MartletBytes
+import MartletClocks
 import MartletKafkaProtocol
 import MartletMirroring
 import MartletRecords
+import MartletTestSupport
 import Testing
 
 /// A batch with a record for each value, from `offset` on.
@@ -56,7 +58,7 @@ private struct Target {
     var need: PartitionMirror.Need { machine.need(at: log) }
 
     @discardableResult
-    mutating func bounds(_ source: Range<Int64>, now: Int64 = 0) -> PartitionMirror.Verdict {
+    mutating func bounds(_ source: Range<Int64>, now: MonotonicTime = 0) -> PartitionMirror.Verdict {
         machine.receive(sourceStart: source.lowerBound, end: source.upperBound, at: log, now: now)
     }
 

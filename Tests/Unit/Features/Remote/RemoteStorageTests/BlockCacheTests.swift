@@ -1,6 +1,8 @@
 import MartletBytes
+import MartletClocks
 import MartletLogStorage
 import MartletMetadata
+import MartletTestSupport
 import Testing
 
 @testable import MartletRemoteStorage
@@ -10,11 +12,12 @@ final class ManualEnvironment: RemoteEnvironment {
     private(set) var nowMs: Int64 = 0
     private var timers: [(timeMs: Int64, action: () -> Void)] = []
 
-    var wallClockMs: Int64 { nowMs }
-    var expiryClockMs: Int64 { nowMs }
+    var now: MonotonicTime { MonotonicTime(milliseconds: nowMs) }
+    var wallTime: WallTime { WallTime(timestamp: nowMs) }
+    var expiryTime: WallTime { wallTime }
     func randomNumber() -> UInt64 { 0 }
-    func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) {
-        timers.append((nowMs + wait, action))
+    func schedule(after wait: Interval, _ action: @escaping () -> Void) {
+        timers.append((nowMs + wait.millisecondsRoundedUp, action))
     }
 
     func pass(milliseconds: Int64) {
@@ -52,7 +55,7 @@ private final class SlowSource: BlockSource {
     }
 
     private func respond<Value>(_ value: Value, _ completion: @escaping RemoteCompletion<Value>) {
-        environment.schedule(afterMilliseconds: 100) { [self] in
+        environment.schedule(after: .milliseconds(100)) { [self] in
             completion(failure.map { .failure($0) } ?? .success(value))
         }
     }

@@ -1,4 +1,5 @@
 import MartletMetadata
+import MartletTestSupport
 import Testing
 
 @testable import MartletRemoteStorage

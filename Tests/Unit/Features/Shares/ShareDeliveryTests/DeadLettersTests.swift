@@ -3,6 +3,7 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletRecords
 import MartletShareDelivery
+import MartletTestSupport
 import Testing
 
 struct DeadLettersTests {

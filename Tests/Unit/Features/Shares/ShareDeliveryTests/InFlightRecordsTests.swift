@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletShareDelivery
@@ -8,7 +9,7 @@ import Testing
 /// A partition whose log has batches of equal length.
 private struct Queue {
     var (records, rules, contenders) = (InFlightRecords(startingAt: 0), ShareRules(), ShareContenders<Int>())
-    var (now, end, batchLength): (Int64, Int64, Int64) = (0, 100, 100)
+    var (now, end, batchLength): (MonotonicTime, Int64, Int64) = (0, 100, 100)
 
     @discardableResult
     mutating func fetch(_ member: Name = "a", atMost count: Int32 = 500, splitsBatches: Bool = false) -> [Range<Int64>]
@@ -47,7 +48,7 @@ private struct Queue {
     }
 
     mutating func pass(_ milliseconds: Int64) {
-        now += milliseconds
+        now = now + .milliseconds(milliseconds)
         records.expireLocks(now: now, rules: rules)
     }
 
@@ -55,7 +56,7 @@ private struct Queue {
         var value = SharePartitionValue()
         records.store(in: &value, now: now, wall: 1_000)
         now = 7
-        records = try InFlightRecords(value, now: now, wall: 1_000 + milliseconds)
+        records = try InFlightRecords(value, now: now, wall: WallTime(timestamp: 1_000 + milliseconds))
     }
 }
 

@@ -1,6 +1,8 @@
 import MartletBytes
+import MartletClocks
 import MartletKafkaProtocol
 import MartletRecords
+import MartletTestSupport
 import Testing
 
 @testable import MartletClientTelemetry
@@ -73,7 +75,7 @@ private func refusal(of payload: [UInt8], codec: Int8 = 0) -> ErrorCode? {
     @Test(arguments: cases) func figuresMeanTheSame(_ example: Case) throws {
         var store = TelemetryStore()
         for push in example.pushes {
-            let refusal = store.record(read(push.flatMap(\.self)), of: makeClient(), assignment: everything, nowMs: 0)
+            let refusal = store.record(read(push.flatMap(\.self)), of: makeClient(), assignment: everything, now: 0)
             #expect(refusal == nil)
         }
         let figures = try #require(store.instances.first).figures
@@ -139,7 +141,7 @@ private func refusal(of payload: [UInt8], codec: Int8 = 0) -> ErrorCode? {
             let payload = (0..<1_000).flatMap {
                 OTLP.deltaSum("a", .integer(1), labels: OTLP.label("request", text: "\(round)-\($0)"))
             }
-            errors.insert(store.record(read(payload), of: makeClient(), assignment: everything, nowMs: 0)?.code)
+            errors.insert(store.record(read(payload), of: makeClient(), assignment: everything, now: 0)?.code)
             #expect(try #require(store.instances.first).series.count < 4_000)
         }
         #expect(errors == [nil, .telemetryTooLarge])
@@ -150,29 +152,30 @@ private func refusal(of payload: [UInt8], codec: Int8 = 0) -> ErrorCode? {
         let empty = read([])
         for number in 0..<TelemetryStore.maximumInstances + 3 {
             _ = store.record(
-                empty, of: makeClient(number: UInt64(number)), assignment: everything, nowMs: Int64(number))
+                empty, of: makeClient(number: UInt64(number)), assignment: everything,
+                now: WallTime(timestamp: Int64(number)))
         }
         #expect(store.instances.count == TelemetryStore.maximumInstances)
-        #expect(store.instances.map(\.reportedMs).min() == 3)
-        store.expire(nowMs: 3_600_000)
+        #expect(store.instances.map(\.reportedAt).min() == 3)
+        store.expire(now: 3_600_000)
         #expect(store.instances.isEmpty)
     }
 
     @Test func anotherUserCannotOverwriteAnInstance() {
         var store = TelemetryStore()
-        _ = store.record(read(OTLP.gauge("a", .double(1))), of: makeClient(), assignment: everything, nowMs: 0)
-        _ = store.record(read([]), of: makeClient(user: "User:eve"), assignment: everything, nowMs: 0)
+        _ = store.record(read(OTLP.gauge("a", .double(1))), of: makeClient(), assignment: everything, now: 0)
+        _ = store.record(read([]), of: makeClient(user: "User:eve"), assignment: everything, now: 0)
         #expect(store.instances.map(\.series.count).sorted() == [0, 1])
     }
 
     @Test func onlyEarlyPushesOfTheSameAssignmentAreThrottled() {
-        let history = PushHistory(assignment: everything, isTerminating: false, timeMs: 0)
-        #expect(history.refusal(ofPushFor: everything, isTerminating: false, nowMs: 100) == .throttlingQuotaExceeded)
-        #expect(history.refusal(ofPushFor: everything, isTerminating: false, nowMs: 4_990) == nil)
-        #expect(history.refusal(ofPushFor: everything, isTerminating: true, nowMs: 100) == nil)
+        let history = PushHistory(assignment: everything, isTerminating: false, time: 0)
+        #expect(history.refusal(ofPushFor: everything, isTerminating: false, now: 100) == .throttlingQuotaExceeded)
+        #expect(history.refusal(ofPushFor: everything, isTerminating: false, now: 4_990) == nil)
+        #expect(history.refusal(ofPushFor: everything, isTerminating: true, now: 100) == nil)
         let changed = Assignment(prefixes: ["a"], intervalMs: 5_000)
-        #expect(history.refusal(ofPushFor: changed, isTerminating: false, nowMs: 100) == nil)
-        let ended = PushHistory(assignment: everything, isTerminating: true, timeMs: 0)
-        #expect(ended.refusal(ofPushFor: everything, isTerminating: true, nowMs: 9_000) == .invalidRequest)
+        #expect(history.refusal(ofPushFor: changed, isTerminating: false, now: 100) == nil)
+        let ended = PushHistory(assignment: everything, isTerminating: true, time: 0)
+        #expect(ended.refusal(ofPushFor: everything, isTerminating: true, now: 9_000) == .invalidRequest)
     }
 }

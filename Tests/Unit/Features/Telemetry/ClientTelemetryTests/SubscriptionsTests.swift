@@ -1,13 +1,15 @@
+import MartletClocks
 import MartletKafkaMessages
+import MartletTestSupport
 import Testing
 
 @testable import MartletClientTelemetry
 
 @Suite struct SubscriptionsTests {
-    private func assignment(_ settings: [String: [String: String]], clientID: String = "shop", nowMs: Int64 = 0)
+    private func assignment(_ settings: [String: [String: String]], clientID: String = "shop", now: WallTime = 0)
         -> Assignment
     {
-        Subscriptions(settings).assignment(for: makeClient(clientID), idleIntervalMs: 30_000, nowMs: nowMs)
+        Subscriptions(settings).assignment(for: makeClient(clientID), idleIntervalMs: 30_000, now: now)
     }
 
     @Test func aClientWithoutMetricsAsksAgainSoon() {
@@ -49,8 +51,8 @@ import Testing
         let change = ClientWatch.creation(clientID: clientID, endMs: 1_000)
         let values = Dictionary(uniqueKeysWithValues: change.configs.map { ($0.name, $0.value ?? "") })
         let settings = [change.resourceName: values]
-        #expect(!assignment(settings, clientID: clientID, nowMs: 999).prefixes.isEmpty)
-        #expect(assignment(settings, clientID: clientID, nowMs: 1_000).prefixes.isEmpty)
+        #expect(!assignment(settings, clientID: clientID, now: 999).prefixes.isEmpty)
+        #expect(assignment(settings, clientID: clientID, now: 1_000).prefixes.isEmpty)
         #expect(assignment(settings, clientID: clientID + "x").prefixes.isEmpty)
         #expect(Subscriptions(settings).watches == [ClientWatch(clientID: clientID, endMs: 1_000)])
     }

@@ -2,6 +2,7 @@ import MartletBytes
 import MartletKafkaProtocol
 import MartletPartitions
 import MartletReplication
+import MartletTestSupport
 import Testing
 
 @testable import MartletBrokerCore

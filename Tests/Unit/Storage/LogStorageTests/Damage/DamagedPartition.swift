@@ -4,6 +4,7 @@ import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// What a partition had before its files were damaged.

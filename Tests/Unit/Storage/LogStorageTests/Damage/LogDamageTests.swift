@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletLogStorage
 import MartletRecords
@@ -105,7 +106,7 @@ struct LogDamageTests {
         try harness.reopen(closing: false)
         harness.configuration.retentionMs = 60_000
         harness.log.configure(harness.configuration)
-        let now: Int64 = 1_700_000_030_000
+        let now = WallTime(timestamp: 1_700_000_030_000)
         #expect(harness.log.enforceRetention(now: now, highWatermark: 24) == nil, "before anything is known")
         harness.settle(harness.log.confirmTimes(now: now))
         #expect(harness.log.enforceRetention(now: now, highWatermark: 24) == nil)

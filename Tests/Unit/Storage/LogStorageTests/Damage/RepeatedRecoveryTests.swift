@@ -4,6 +4,7 @@ import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
 import MartletSimulator
+import MartletTestSupport
 import Testing
 
 /// What a log returns to whoever reads all of it.
