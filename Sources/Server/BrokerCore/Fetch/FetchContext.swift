@@ -32,7 +32,7 @@ final class FetchContext {
     /// The epoch that the session's next request must have.
     var nextEpoch: Int32 = 1
     /// When the last request arrived.
-    var lastUsed: WallTime
+    var lastUsed: MonotonicTime
     private(set) var partitions = FetchInterests()
     /// The approximate memory of its partitions.
     private(set) var memoryBytes = 0
@@ -46,7 +46,7 @@ final class FetchContext {
     /// 3. A has nothing, and the fetch parks. The records of B wait until its time is up.
     var arrivedBytes = 0
 
-    init(id: Int32, usesTopicIDs: Bool, isPrivileged: Bool, now: WallTime) {
+    init(id: Int32, usesTopicIDs: Bool, isPrivileged: Bool, now: MonotonicTime) {
         self.id = id
         self.usesTopicIDs = usesTopicIDs
         self.isPrivileged = isPrivileged

@@ -48,7 +48,7 @@ package final class FetchManager {
     }
 
     /// Returns an empty context for a request without a session. `FetchOperation` puts it back at its end.
-    func takeSessionlessContext(now: WallTime) -> FetchContext {
+    func takeSessionlessContext(now: MonotonicTime) -> FetchContext {
         spare.context.take() ?? FetchContext(id: 0, usesTopicIDs: false, isPrivileged: false, now: now)
     }
 

@@ -57,7 +57,7 @@ struct FetchSessionCache {
     }
 
     /// Finds what a request's session ID and epoch stand for, and advances or closes the session that they name.
-    mutating func resolve(sessionID: Int32, epoch: Int32, usesTopicIDs: Bool, now: WallTime) -> Resolution {
+    mutating func resolve(sessionID: Int32, epoch: Int32, usesTopicIDs: Bool, now: MonotonicTime) -> Resolution {
         let initialEpoch: Int32 = 0
         let finalEpoch: Int32 = -1
         if epoch == initialEpoch || epoch == finalEpoch {
@@ -92,7 +92,7 @@ struct FetchSessionCache {
 
     /// Opens a session for these partitions. Returns nil if the cache is full of sessions that are in use.
     mutating func open(
-        for targets: [FetchTarget] = [], usesTopicIDs: Bool, isPrivileged: Bool, now: WallTime,
+        for targets: [FetchTarget] = [], usesTopicIDs: Bool, isPrivileged: Bool, now: MonotonicTime,
         using generator: inout some RandomNumberGenerator
     ) -> FetchContext? {
         guard capacity > 0 else { return nil }
@@ -112,7 +112,7 @@ struct FetchSessionCache {
         return session
     }
 
-    private func sessionToEvict(forFollower: Bool, now: WallTime) -> FetchContext? {
+    private func sessionToEvict(forFollower: Bool, now: MonotonicTime) -> FetchContext? {
         func isOlder(_ session: FetchContext, than other: FetchContext) -> Bool {
             (session.lastUsed, session.id) < (other.lastUsed, other.id)
         }

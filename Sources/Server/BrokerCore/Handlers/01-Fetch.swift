@@ -45,9 +45,9 @@ enum FetchHandler {
                 return
             }
         }
-        let now = manager.loop.wallTime
+        let now = manager.loop.now
         if isFollower, context.image.brokers[NodeID(parameters.replicaId)] != nil {
-            manager.followers[NodeID(parameters.replicaId)] = manager.loop.now
+            manager.followers[NodeID(parameters.replicaId)] = now
         }
         if context.session.usage.meter != nil, isOfRegistry(targets, parameters: parameters, context: context) {
             context.session.usage.exempt()

@@ -56,10 +56,9 @@ package final class UsageService: ShardService {
         lastSample = loop.now
         traffic.sample(
             shard.topics.entries.lazy.map { ($0.id, $0.metrics.counts) }, after: seconds, now: loop.wallTime)
-        let now = loop.wallTime
         for session in sessions {
             session.usage.activity.sample(after: seconds)
-            session.counters.advance(to: now)
+            session.counters.advance(to: loop.now)
         }
     }
 
@@ -116,7 +115,7 @@ package final class UsageService: ShardService {
             listener: access.listener, connectedMs: activity.connectedAt.timestamp, requests: activity.requests,
             bytesIn: bytesIn, bytesOut: bytesOut, rates: activity.rates, writes: activity.writes.names.sorted(),
             reads: activity.reads.names.sorted(), telemetryDueMs: session.telemetryDueMs ?? -1)
-        session.counters.report(in: &client, now: shard.loop.wallTime)
+        session.counters.report(in: &client, now: shard.loop.now)
         return client
     }
 }

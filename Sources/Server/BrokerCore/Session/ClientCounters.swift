@@ -17,17 +17,17 @@ struct ClientCounters {
 
     private struct Snapshot {
         var counts = Counts()
-        let time: WallTime
+        let time: MonotonicTime
     }
 
-    private static let periodMs: Int64 = 30_000
+    private static let period = Interval.seconds(30)
 
     private var total = Counts()
     private var lastError = ErrorCode.none
     private var older: Snapshot
     private var newer: Snapshot
 
-    init(now: WallTime) {
+    init(now: MonotonicTime) {
         older = Snapshot(time: now)
         newer = older
     }
@@ -52,16 +52,15 @@ struct ClientCounters {
     mutating func countPause(ms: Int32) { total.throttledMs &+= Int64(ms) }
 
     /// Begins a new period if the present one is over.
-    mutating func advance(to now: WallTime) {
-        // The wall clock may have been set back.
-        guard abs((now - newer.time).milliseconds) >= Self.periodMs else { return }
+    mutating func advance(to now: MonotonicTime) {
+        guard now - newer.time >= Self.period else { return }
         older = newer
         newer = Snapshot(counts: total, time: now)
     }
 
     /// Fills in the recent counts of a connection's description.
-    func report(in client: inout DescribeUsageResponse.ConnectedClient, now: WallTime) {
-        client.recentMs = max((now - older.time).milliseconds, 0)
+    func report(in client: inout DescribeUsageResponse.ConnectedClient, now: MonotonicTime) {
+        client.recentMs = (now - older.time).milliseconds
         client.batches = total.batches &- older.counts.batches
         client.batchRecords = total.records &- older.counts.records
         client.batchBytes = total.bytes &- older.counts.bytes

@@ -65,7 +65,7 @@ package final class ClientSession: ConnectionHandler {
         self.server = server
         self.connection = connection
         self.identity = identity
-        counters = ClientCounters(now: environment.loop.wallTime)
+        counters = ClientCounters(now: environment.loop.now)
     }
 
     // MARK: Requests

@@ -9,7 +9,8 @@ import Testing
 @testable import MartletBrokerCore
 
 @Suite struct FetchSessionCacheTests {
-    private func open(_ cache: inout FetchSessionCache, now: WallTime, isPrivileged: Bool = false) -> FetchContext? {
+    private func open(_ cache: inout FetchSessionCache, now: MonotonicTime, isPrivileged: Bool = false) -> FetchContext?
+    {
         var generator = SystemRandomNumberGenerator()
         return cache.open(usesTopicIDs: false, isPrivileged: isPrivileged, now: now, using: &generator)
     }
@@ -111,7 +112,7 @@ import Testing
         for shard in 0..<3 {
             var cache = FetchSessionCache(capacity: 1_000, shard: shard, shardCount: 3)
             for now in 0..<100 {
-                #expect(open(&cache, now: WallTime(timestamp: Int64(now))).map { Int($0.id) % 3 } == shard)
+                #expect(open(&cache, now: MonotonicTime(milliseconds: Int64(now))).map { Int($0.id) % 3 } == shard)
             }
         }
     }
