@@ -193,12 +193,12 @@ final class RedriveStep {
 
     /// A leader refuses a record that is not due. It goes by its own clock, so the forecast may be a little off.
     private func forecastInPlace(_ letter: DeadLetter) -> DeadLetter.State {
-        let now = client.loop.wallClockMs
+        let now = client.loop.wallTime
         let header = letter.record?.headers.last { $0.key.elementsEqual(DeliverAtHeader.name.utf8) }
         let requested = group.allowsDelayHeaders ? header?.value.flatMap(DeliverAtHeader.time) : nil
         let due = DeliverAtHeader.dueTime(
             timestamp: letter.originalTimestamp, fixedDelayMs: group.fixedDelayMs, requested: requested)
-        guard let due, due > now else { return .sent }
+        guard let due, due > now.timestamp else { return .sent }
         return .failed(ClientError(.broker(.invalidRequest), DeliverAtHeader.notDueMessage))
     }
 

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletRecords
 
@@ -156,7 +157,7 @@ struct SegmentCleaner: ~Copyable {
 
     private func hasExpired(_ header: RecordBatchHeader) -> Bool {
         guard options.expiresDeletions, let horizon = header.deleteHorizon else { return false }
-        return horizon <= options.now
+        return horizon <= options.now.timestamp
     }
 
     /// A horizon replaces the base timestamp. If only that shows a missing timestamp, retention needs it. The tombstones
@@ -169,7 +170,7 @@ struct SegmentCleaner: ~Copyable {
     }
 
     private func horizon(isWanted: Bool) -> BatchFilter.Horizon {
-        let (time, overflow) = options.now.addingReportingOverflow(compaction.configuration.deleteRetentionMs)
+        let (time, overflow) = options.now.timestamp.addingReportingOverflow(compaction.configuration.deleteRetentionMs)
         return BatchFilter.Horizon(time: overflow ? .max : time, isWanted: isWanted)
     }
 }

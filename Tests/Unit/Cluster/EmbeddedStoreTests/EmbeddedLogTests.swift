@@ -4,6 +4,7 @@ import MartletEmbeddedStoreModels
 import MartletFiles
 import MartletMetadata
 import MartletSimulatedDisk
+import MartletTestSupport
 import Testing
 
 @Suite struct EmbeddedLogTests {

@@ -1,4 +1,6 @@
 import MartletBytes
+import MartletClocks
+import MartletTestSupport
 import Testing
 
 @testable import MartletBroker
@@ -28,7 +30,7 @@ import Testing
     @Test func attemptsAreMadeAtOnceAndThenLessOften() {
         var health = PeerHealth()
         let events: [PeerHealth.Event] = [.opened, .closed] + Array(repeating: .refused, count: 5)
-        let waits = events.map { health.handle($0).connectAfter }
+        let waits = events.map { health.handle($0).connectAfter?.milliseconds }
         #expect(waits == [nil, 0, 100, 200, 400, 800, 1_000])
     }
 
@@ -38,7 +40,7 @@ import Testing
     private final class Watcher {
         private var judge: LeaseExpiryMonitor
         var unfenced: [NodeID: BrokerEpoch] = [1: 10, 2: 20, 3: 30]
-        private(set) var now: Int64 = 0
+        private(set) var now: MonotonicTime = 0
 
         /// It has had responses for a whole lease.
         init(_ id: NodeID) {
@@ -48,7 +50,7 @@ import Testing
 
         /// - Returns: the brokers that have to be fenced.
         func look(alive: Set<NodeID>, after wait: Int64 = 500) -> [NodeID: BrokerEpoch] {
-            now += wait
+            now = now + .milliseconds(wait)
             return judge.update(alive: alive, unfenced: unfenced, now: now)
         }
     }
@@ -80,7 +82,7 @@ import Testing
 
     @Test func theNextBrokerStepsInWhenWorkIsUndone() {
         var scheduler = MaintenanceScheduler(nodeID: 3)
-        let looks: [(isUndone: Bool, active: [NodeID], now: Int64, isDue: Bool)] = [
+        let looks: [(isUndone: Bool, active: [NodeID], now: MonotonicTime, isDue: Bool)] = [
             (true, [1, 2, 3], 0, false), (true, [1, 2, 3], 1_900, false), (true, [1, 2, 3], 2_000, true),
             (false, [1, 2, 3], 2_100, false), (true, [1, 2, 3], 2_200, false), (true, [2, 3], 3_200, true),
             // It is fenced.

@@ -4,6 +4,7 @@ import MartletLogModels
 import MartletLogStorage
 import MartletModelSupport
 import MartletSimulatedDisk
+import MartletTestSupport
 import Testing
 
 /// What a log with a few records costs, and how many of them are recovered together.

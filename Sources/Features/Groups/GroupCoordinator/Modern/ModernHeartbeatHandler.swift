@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletCoordination
 import MartletKafkaMessages
@@ -49,7 +50,7 @@ struct ModernHeartbeatHandler {
         if opened.isNew { create(groupID: name, group: opened.group, effects: &effects) }
         if opened.group.kind == .streams, opened.group.members.isEmpty {
             (store.initialDelays[name], store.shutdowns[name]) = (
-                effects.now.clock + store.settings(of: name).initialDelay, nil
+                effects.now.clock + .milliseconds(store.settings(of: name).initialDelay), nil
             )
         }
         let subscriptionChanged = membership.admit(change, to: name, client: client, effects: &effects)

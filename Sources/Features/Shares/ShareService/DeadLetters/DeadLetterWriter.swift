@@ -160,7 +160,7 @@ private struct DeadLetterAttempt {
             copiesRecords: partition.rules.copiesRecords, maxMessageBytes: largestBatch,
             segmentBytes: entry.configuration.segmentBytes, requestBytes: environment.settings.maximumRequestBytes)
         let wereDeleted = originals.isEmpty && letters.firstOffset < partition.hosted.log.logStartOffset
-        let timestamp = environment.loop.wallClockMs
+        let timestamp = environment.loop.wallTime.timestamp
         environment.loop.run(
             on: environment.writer.pool,
             job: { [letters] in letters.batch(from: originals, below: end, limits: limits, timestamp: timestamp) }

@@ -4,6 +4,7 @@ import MartletLogModels
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
+import MartletTestSupport
 import Testing
 
 /// What a log returns to whoever reads all of it.
