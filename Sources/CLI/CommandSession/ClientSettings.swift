@@ -41,9 +41,8 @@ package struct ClientSettings {
         let tls = try TLSSettings { values[$0] }
         let identity = try tls.identities().first
         let authorities = try tls.authorities()
-        (inlined["ssl.keystore.key"], inlined["ssl.keystore.certificate.chain"]) = (
-            identity?.keyPEM, identity?.chainPEM
-        )
+        inlined["ssl.keystore.key"] = identity?.keyPEM
+        inlined["ssl.keystore.certificate.chain"] = identity?.chainPEM
         if !authorities.isEmpty { inlined["ssl.truststore.certificates"] = authorities.map(\.pem).joined() }
         if let kerberos = security.kerberos {
             kerberos.replaceFiles(in: &inlined, by: try Self.keys(of: kerberos))

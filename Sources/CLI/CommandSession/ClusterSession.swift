@@ -156,7 +156,9 @@ package final class ClusterSession {
     /// Ends the command, whatever it makes of the requests that fail with that.
     private func refused(_ error: ClientError) {
         report(error)
-        (exitCode, hasFinished, isRefused) = (.failure, true, true)
+        exitCode = .failure
+        hasFinished = true
+        isRefused = true
         client.close()
         eventLoop.stop()
     }

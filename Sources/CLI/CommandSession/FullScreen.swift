@@ -58,7 +58,10 @@ package final class FullScreen {
         guard tcgetattr(0, &modes) == 0 else { return }
         saved = modes
         modes.c_lflag &= ~tcflag_t(ICANON | ECHO)
-        withUnsafeMutableBytes(of: &modes.c_cc) { ($0[Int(VMIN)], $0[Int(VTIME)]) = (0, 0) }
+        withUnsafeMutableBytes(of: &modes.c_cc) {
+            $0[Int(VMIN)] = 0
+            $0[Int(VTIME)] = 0
+        }
         tcsetattr(0, TCSANOW, &modes)
         // The alternate screen, no cursor, no wrapping of lines.
         try? terminal.write("\u{1B}[?1049h\u{1B}[?25l\u{1B}[?7l")

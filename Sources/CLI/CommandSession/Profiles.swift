@@ -54,7 +54,9 @@ package struct Profiles {
         }
         guard parts.count == 2, let value = (try? JSON(Array(parts[1].utf8)))?.stringValue else { return false }
         switch (key, all.indices.last) {
-        case ("current", nil): (current, lineOfCurrent) = (value, index)
+        case ("current", nil):
+            current = value
+            lineOfCurrent = index
         case ("bootstrap", let last?): all[last].bootstrap = value
         case ("command-config", let last?): all[last].commandConfig = value
         default: return false

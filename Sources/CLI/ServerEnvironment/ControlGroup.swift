@@ -58,7 +58,8 @@ package struct ControlGroup: Equatable {
             guard parts.count == 3,
                 parts[1].isEmpty || parts[1].split(separator: ",").contains(where: { $0 == "memory" || $0 == "cpu" })
             else { return [] }
-            let (root, path) = (["/sys/fs/cgroup", parts[1]].filter { !$0.isEmpty }, parts[2].split(separator: "/"))
+            let root = ["/sys/fs/cgroup", parts[1]].filter { !$0.isEmpty }
+            let path = parts[2].split(separator: "/")
             return (0...path.count).map { (root + path.prefix($0)).joined(separator: "/") }
         }
     }

@@ -61,7 +61,9 @@ package final class EphemeralDirectory {
         }
         let script = "trap '' HUP INT TERM; exec > /dev/null 2>&1; read _; command -p rm -rf -- \"$0\""
         let arguments = (["sh", "-c", script, path] as [String]).map { strdup($0) } + [nil]
-        var (actions, attributes, process) = (posix_spawn_file_actions_t(), posix_spawnattr_t(), pid_t())
+        var actions = posix_spawn_file_actions_t()
+        var attributes = posix_spawnattr_t()
+        var process = pid_t()
         posix_spawn_file_actions_init(&actions)
         posix_spawnattr_init(&attributes)
         defer {

@@ -32,9 +32,8 @@ struct KafkaCertificates {
 
     private var bitnami: Settings {
         var settings = Settings()
-        let (isPEM, password) = (
-            variables.take("KAFKA_TLS_TYPE")?.value.uppercased() == "PEM", variables.take("KAFKA_CERTIFICATE_PASSWORD")
-        )
+        let isPEM = variables.take("KAFKA_TLS_TYPE")?.value.uppercased() == "PEM"
+        let password = variables.take("KAFKA_CERTIFICATE_PASSWORD")
         settings["ssl.key.password"] = password
         settings["ssl.truststore.location"] =
             variables.take("KAFKA_TLS_TRUSTSTORE_FILE") ?? file("kafka.truststore.\(isPEM ? "pem" : "jks")")
@@ -46,7 +45,8 @@ struct KafkaCertificates {
             }
         } else {
             settings["ssl.keystore.location"] = file("kafka.keystore.jks")
-            (settings["ssl.keystore.password"], settings["ssl.truststore.password"]) = (password, password)
+            settings["ssl.keystore.password"] = password
+            settings["ssl.truststore.password"] = password
         }
         // Unlike Kafka, Bitnami asks clients for certificates unless it is told not to.
         let asksByDefault =

@@ -110,9 +110,11 @@ struct KafkaLogins {
                 $0.loginModule == module
             }
         }
-        var (users, options) = (clients, [String: String]())
+        var users = clients
+        var options = [String: String]()
         if let broker, listener.name == settings.chosenInterBrokerListener?.name ?? "INTERNAL" {
-            (users, options) = (users + [broker], ["username": broker.name, "password": broker.password])
+            users = users + [broker]
+            options = ["username": broker.name, "password": broker.password]
         }
         for user in users where mechanism == .plain { options["user_\(user.name)"] = user.password }
         let takesPasswords = mechanism == .plain || mechanism.scram != nil

@@ -70,9 +70,9 @@ final class KafkaVariables {
         var settings: [String: ConfigurationInput.Derived] = [:]
         let names = values.keys.sorted()
         for name in names.filter({ $0.hasPrefix("KAFKA_CFG_") }) + names.filter({ !$0.hasPrefix("KAFKA_CFG_") }) {
-            let (key, origin, value) = (
-                key(of: name), ConfigurationOrigin.environment(variable: name), unescaped(values[name] ?? "")
-            )
+            let key = key(of: name)
+            let origin = ConfigurationOrigin.environment(variable: name)
+            let value = unescaped(values[name] ?? "")
             guard let definition = BrokerKeys.definition(key.hasPrefix("config.providers.") ? "config.providers" : key)
             else {
                 if key.hasPrefix("listener.name."), key.hasSuffix(".client.auth") {

@@ -6,7 +6,10 @@ package struct PartialList<Item> {
     /// Why items, or figures in them, are missing.
     package var problems: [ClientError]
 
-    package init(items: [Item], problems: [ClientError] = []) { (self.items, self.problems) = (items, problems) }
+    package init(items: [Item], problems: [ClientError] = []) {
+        self.items = items
+        self.problems = problems
+    }
 
     package init(_ results: [Result<Item, ClientError>]) {
         self.init(items: results.compactMap { try? $0.get() })

@@ -33,7 +33,10 @@ package final class BenchSession {
         client: Client, eventLoop: EventLoop, measuresProgress: Bool, report: @escaping (Event) -> Void,
         finish: @escaping (Outcome) -> Void
     ) {
-        (self.client, self.eventLoop, self.measuresProgress) = (client, eventLoop, measuresProgress)
-        (self.report, self.finish) = (report, finish)
+        self.client = client
+        self.eventLoop = eventLoop
+        self.measuresProgress = measuresProgress
+        self.report = report
+        self.finish = finish
     }
 }

@@ -76,7 +76,8 @@ package final class ConsumeBench: ConsumerDelegate {
                 if case .failure(let error) = $0.result, self.writingError == nil { self.writingError = error }
             },
             ended: { self.filled() })
-        (self.producer, self.generator) = (producer, generator)
+        self.producer = producer
+        self.generator = generator
         session.report(.filling(records: settings.recordsToWrite))
         generator.run()
     }

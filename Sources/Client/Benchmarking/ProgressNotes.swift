@@ -33,6 +33,8 @@ final class ProgressNotes {
             .progress(
                 recordsPerSecond: Double(records) / seconds, bytesPerSecond: Double(bytes) / seconds, latency: latency))
         since = now
-        (records, bytes, latency) = (0, 0, LatencyDistribution())
+        records = 0
+        bytes = 0
+        latency = LatencyDistribution()
     }
 }

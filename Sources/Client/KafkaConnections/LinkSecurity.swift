@@ -29,7 +29,10 @@ public struct LinkSecurity: Sendable {
         }
     }
 
-    package init(tls: (@Sendable () -> TLSContext)?, login: LinkLogin?) { (self.tls, self.login) = (tls, login) }
+    package init(tls: (@Sendable () -> TLSContext)?, login: LinkLogin?) {
+        self.tls = tls
+        self.login = login
+    }
 
     /// The same encryption with another login.
     package func loggingIn(by login: LoginMethod) -> LinkSecurity { LinkSecurity(tls: tls, login: .credentials(login)) }

@@ -46,7 +46,8 @@ package enum LoginMethod: Sendable {
         var request = HTTPClientRequest(
             url: url, body: Array("grant_type=client_credentials\(scope)".utf8), timeout: .seconds(10))
         request.headers = [("Authorization", "Basic " + Base64.encode("\(id):\(secret)".utf8))]
-        (request.connectTimeout, request.largestBody) = (.seconds(5), 1 << 20)
+        request.connectTimeout = .seconds(5)
+        request.largestBody = 1 << 20
         request.tls.authorities = options["ssl.truststore.location"] ?? setting("https.ca.location")
         return .tokenEndpoint(request)
     }
@@ -98,7 +99,9 @@ package final class CredentialSource {
     private var waiting: [(Outcome) -> Void] = []
 
     package init(_ method: LoginMethod, on eventLoop: any EventLoopProtocol, pool: any JobPool) {
-        (self.method, self.eventLoop, self.pool) = (method, eventLoop, pool)
+        self.method = method
+        self.eventLoop = eventLoop
+        self.pool = pool
     }
 
     /// `completion` may run before this returns.

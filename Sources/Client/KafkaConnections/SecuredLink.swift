@@ -21,7 +21,9 @@ package final class LinkSecurer {
 
     /// - Parameter pool: salts passwords, reads tokens, and makes the messages of Kerberos.
     package init(_ security: LinkSecurity, on eventLoop: any EventLoopProtocol, pool: any JobPool) {
-        (self.eventLoop, self.pool, tls) = (eventLoop, pool, security.tls)
+        self.eventLoop = eventLoop
+        self.pool = pool
+        tls = security.tls
         switch security.login {
         case .credentials(let method)?: login = .credentials(CredentialSource(method, on: eventLoop, pool: pool))
         case .kerberos(let store)?: login = .kerberos(TicketSource(store, on: eventLoop))
@@ -61,7 +63,9 @@ package final class SecuredLink: ClientLink, FrameReceiver {
         _ connection: any FrameConnection, _ securer: LinkSecurer, host: String, handler: any ClientLinkHandler
     ) {
         self.host = host
-        (self.connection, self.securer, self.handler) = (connection, securer, handler)
+        self.connection = connection
+        self.securer = securer
+        self.handler = handler
         tls = connection.secureTransport as? TLSTransport
         state = .passing(until: securer.login == nil ? .distantFuture : securer.eventLoop.now)
         securer.eventLoop.perform { self.handler?.linkOpened() }
@@ -73,7 +77,8 @@ package final class SecuredLink: ClientLink, FrameReceiver {
         if securer.eventLoop.now < renewal {
             for slice in frames { connection.send(slice) }
         } else {
-            (state, held) = (.working, frames)
+            state = .working
+            held = frames
             securer.eventLoop.perform(logIn)
         }
     }

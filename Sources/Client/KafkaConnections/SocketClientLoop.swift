@@ -76,7 +76,10 @@ private final class SecuredLoop: ClientLoop {
     private let base: SocketClientLoop
     private let securer: LinkSecurer
 
-    init(base: SocketClientLoop, securer: LinkSecurer) { (self.base, self.securer) = (base, securer) }
+    init(base: SocketClientLoop, securer: LinkSecurer) {
+        self.base = base
+        self.securer = securer
+    }
 
     var now: MonotonicTime { base.now }
     var wallTime: WallTime { base.wallTime }

@@ -12,8 +12,10 @@ extension KafkaAdmin {
         public let inSyncReplicas: [Int]
 
         init(_ partition: ClusterMetadata.Partition, of topic: String) {
-            (id, leader) = (TopicPartition(topic, Int(partition.index)), partition.leader.map(Int.init))
-            (replicas, inSyncReplicas) = (partition.replicas.map(Int.init), partition.inSyncReplicas.map(Int.init))
+            id = TopicPartition(topic, Int(partition.index))
+            leader = partition.leader.map(Int.init)
+            replicas = partition.replicas.map(Int.init)
+            inSyncReplicas = partition.inSyncReplicas.map(Int.init)
         }
     }
 

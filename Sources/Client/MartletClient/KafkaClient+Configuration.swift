@@ -32,7 +32,9 @@ extension KafkaClient {
         public internal(set) var otherProperties: [String: String] = [:]
 
         public init(bootstrapServers: String, tls: TLSOptions? = nil, sasl: SASLOptions? = nil) {
-            (self.bootstrapServers, self.tls, self.sasl) = (bootstrapServers, tls, sasl)
+            self.bootstrapServers = bootstrapServers
+            self.tls = tls
+            self.sasl = sasl
         }
 
         /// Hides the rest when a configuration or a client is printed. A URL or another property may have a password.

@@ -37,7 +37,8 @@ extension KafkaClient.Configuration {
     private mutating func readSecurity(_ reader: inout PropertyReader) throws(KafkaError) {
         _ = try LinkSecurity.checked(reader.rest)
         let name = reader.take("security.protocol")?.uppercased() ?? ""
-        let (encryption, login) = (reader.take(prefixes: "ssl."), reader.take(prefixes: "sasl.", "https."))
+        let encryption = reader.take(prefixes: "ssl.")
+        let login = reader.take(prefixes: "sasl.", "https.")
         if name.hasSuffix("SSL") { tls = TLSOptions(properties: encryption) }
         if name.hasPrefix("SASL") { sasl = SASLOptions(properties: login) }
         schemaRegistry = reader.take("schema.registry.url").map { .init(url: $0) }

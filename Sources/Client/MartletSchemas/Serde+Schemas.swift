@@ -14,7 +14,8 @@ extension Serde where Value: Codable {
     /// - Throws: `invalidArgument` if `schema` is not an Avro schema.
     public static func avro(_: Value.Type, schema: String, registry: SchemaRegistryClient) throws -> Self {
         let own = try parsed(schema, by: AvroSchema.init)
-        let (encoder, decoder) = (JSONEncoder.avro(), JSONDecoder.avro())
+        let encoder = JSONEncoder.avro()
+        let decoder = JSONDecoder.avro()
         return framed { value, context in
             let payload = try own.encode(codable: JSON(Array(encoder.encode(value))))
             let id = try await registry.id(of: own.canonicalText, type: .avro, subject: context.subject)

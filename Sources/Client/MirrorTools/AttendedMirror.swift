@@ -30,7 +30,9 @@ package final class AttendedMirror {
 
     package init(_ mirror: NewMirror, untilEnd: Bool, _ session: MirrorSession, completion: @escaping (Outcome) -> Void)
     {
-        (self.mirror, self.untilEnd, self.session) = (mirror, untilEnd, session)
+        self.mirror = mirror
+        self.untilEnd = untilEnd
+        self.session = session
         self.completion = completion
     }
 
@@ -88,7 +90,8 @@ package final class AttendedMirror {
             return completion(.stopped(status.mirrorState))
         }
         session.report(.waiting(status.troubles))
-        let (bytes, now) = (status.rows.map(\.partition.copiedBytes).reduce(0, &+), session.eventLoop.now)
+        let bytes = status.rows.map(\.partition.copiedBytes).reduce(0, &+)
+        let now = session.eventLoop.now
         let rate = last.map { max(bytes - $0.bytes, 0) * 1_000 / max((now - $0.at).milliseconds, 1) } ?? 0
         last = (bytes, now)
         session.report(

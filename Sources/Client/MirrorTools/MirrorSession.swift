@@ -50,8 +50,12 @@ package final class MirrorSession {
         client: Client, loop: SocketClientLoop, eventLoop: EventLoop, hint: @escaping (String) -> String,
         report: @escaping (Event) -> Void, fail: @escaping (Failure) -> Void
     ) {
-        (self.client, self.loop, self.eventLoop) = (client, loop, eventLoop)
-        (self.hint, self.report, self.fail) = (hint, report, fail)
+        self.client = client
+        self.loop = loop
+        self.eventLoop = eventLoop
+        self.hint = hint
+        self.report = report
+        self.fail = fail
     }
 
     package func refuse(_ reason: String, advice: String) { fail(.refusal(reason, advice: advice)) }
@@ -69,7 +73,8 @@ package final class MirrorSession {
     /// A client of the source. The session fails if the source refuses its certificate or its login.
     package func connect(to addresses: [BrokerAddress], security: LinkSecurity, of mirror: String) -> Client {
         var configuration = client.configuration
-        (configuration.bootstrapServers, configuration.clientId) = (addresses, "martlet-mirror-\(mirror)")
+        configuration.bootstrapServers = addresses
+        configuration.clientId = "martlet-mirror-\(mirror)"
         let source = Client(
             loop: loop.secured(by: security), configuration: configuration,
             seed: .random(in: 0 ... .max))
@@ -143,5 +148,8 @@ package struct NewMirror {
     package let name: String
     package let settings: MirrorSettings
 
-    package init(name: String, settings: MirrorSettings) { (self.name, self.settings) = (name, settings) }
+    package init(name: String, settings: MirrorSettings) {
+        self.name = name
+        self.settings = settings
+    }
 }

@@ -20,7 +20,10 @@ package final class Promotion {
         of name: String, topics: [String], quietMs: Int64, _ session: MirrorSession,
         completion: @escaping (MirrorStatus, _ warnings: [String]) -> Void
     ) {
-        (self.name, self.topics, self.quietMs, self.session) = (name, topics, quietMs, session)
+        self.name = name
+        self.topics = topics
+        self.quietMs = quietMs
+        self.session = session
         self.completion = completion
     }
 
@@ -152,9 +155,8 @@ extension MirrorStatus {
     /// What may be missing beyond the offsets that the source was last seen to have.
     fileprivate var losses: [String] {
         let open = rows.filter { $0.partition.mirroringState != .promoted }
-        let (unknown, silent) = (
-            open.filter { $0.partition.answerAgeMs < 0 }, open.filter { $0.partition.answerAgeMs > 2_000 }
-        )
+        let unknown = open.filter { $0.partition.answerAgeMs < 0 }
+        let silent = open.filter { $0.partition.answerAgeMs > 2_000 }
         var lines: [String] = []
         if let longest = silent.map(\.partition.answerAgeMs).max() {
             lines.append(

@@ -9,7 +9,9 @@ package struct HTTPTransport: Sendable {
     package let access: RegistryAccess
 
     package init(url: String, timeout: Interval, access: RegistryAccess) {
-        (self.url, self.timeout, self.access) = (url, timeout, access)
+        self.url = url
+        self.timeout = timeout
+        self.access = access
     }
 
     /// A request without a login, which `access` adds.
@@ -20,7 +22,8 @@ package struct HTTPTransport: Sendable {
         let target = path.map(\.percentEncoded).joined(separator: "/") + (query.isEmpty ? "" : "?" + parameters)
         var request = HTTPClientRequest(
             url: url + (url.hasSuffix("/") ? "" : "/") + target, body: body?.serialized, timeout: timeout)
-        (request.method, request.connectTimeout) = (method, timeout)
+        request.method = method
+        request.connectTimeout = timeout
         request.headers = [("Content-Type", "application/vnd.schemaregistry.v1+json")]
         return request
     }

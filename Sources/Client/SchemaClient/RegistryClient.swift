@@ -14,7 +14,8 @@ package struct SchemaFailure: Error, CustomStringConvertible {
     package var code: RegistryError.Code?
 
     package init(_ message: String, code: RegistryError.Code? = nil) {
-        (self.message, self.code) = (message, code)
+        self.message = message
+        self.code = code
     }
 
     /// A heading, then reasons. Each sentence of a reason gets a line.
@@ -53,7 +54,10 @@ package struct RegisteredSchema {
         guard let subject = json["subject"]?.stringValue, let version = json["version"]?.integerValue,
             let id = json["id"]?.integerValue.flatMap(Int32.init(exactly:))
         else { throw SchemaFailure("the registry's response lacks a subject, a version or an id") }
-        (self.subject, self.version, self.id, self.json) = (subject, version, id, json)
+        self.subject = subject
+        self.version = version
+        self.id = id
+        self.json = json
         content = try SchemaContent(json)
     }
 
@@ -92,7 +96,8 @@ package struct RegistryClient {
 
     /// A whole list, asked for in parts: Confluent's registry responds with at most 1,000 schemas.
     func list(_ path: [String], _ query: [String: String]) throws -> [JSON] {
-        var (items, limit) = ([JSON](), 1_000)
+        var items = [JSON]()
+        var limit = 1_000
         while true {
             do {
                 let query = query.merging(["offset": "\(items.count)", "limit": "\(limit)"]) { $1 }

@@ -19,13 +19,15 @@ package struct SchemaDiff {
     package let warnings: [String]
 
     package init(from old: any ParsedSchema, to new: any ParsedSchema) {
-        (backward, forward) = (Self.problems(reader: new, writer: old), Self.problems(reader: old, writer: new))
+        backward = Self.problems(reader: new, writer: old)
+        forward = Self.problems(reader: old, writer: new)
         warnings = Self.warnings(from: old, to: new)
         let texts = [old, new].map { laidOut(schema: $0.canonicalText).split(separator: "\n") }
         // A line that only gains a comma, because another one follows it now, has not changed.
         let bare = texts.map { $0.map { $0.hasSuffix(",") ? $0.dropLast() : $0 } }
         let (removed, added) = Self.changedLines(from: bare[0][...], to: bare[1][...])
-        var (before, after) = (0, 0)
+        var before = 0
+        var after = 0
         while before < texts[0].count || after < texts[1].count {
             let change: Change = removed.contains(before) ? .removed : added.contains(after) ? .added : .kept
             lines.append((change, change == .removed ? texts[0][before] : texts[1][after]))
@@ -47,11 +49,19 @@ package struct SchemaDiff {
     private static func changedLines(from old: ArraySlice<Substring>, to new: ArraySlice<Substring>) -> (
         Set<Int>, Set<Int>
     ) {
-        var (old, new) = (old, new)
-        while !old.isEmpty, old.first == new.first { (old, new) = (old.dropFirst(), new.dropFirst()) }
-        while !old.isEmpty, old.last == new.last { (old, new) = (old.dropLast(), new.dropLast()) }
+        var old = old
+        var new = new
+        while !old.isEmpty, old.first == new.first {
+            old = old.dropFirst()
+            new = new.dropFirst()
+        }
+        while !old.isEmpty, old.last == new.last {
+            old = old.dropLast()
+            new = new.dropLast()
+        }
         guard old.count + new.count <= maximumComparedLines else { return (Set(old.indices), Set(new.indices)) }
-        var (removed, added) = (Set<Int>(), Set<Int>())
+        var removed = Set<Int>()
+        var added = Set<Int>()
         for change in new.difference(from: old) {
             switch change {
             case .remove(let offset, _, _): removed.insert(old.startIndex + offset)

@@ -139,7 +139,8 @@ extension ControllerEventManager: DecisionMaker {
             var budget = limit.map { mutations.budget($0.quota, isStrict: $0.isStrict, now: now) }
             var result = body(controller, &random) { budget?.permits($0) ?? true }
             if let budget { result.reply.throttleTimeMs = Int32(clamping: budget.throttleMs) }
-            let (response, settled) = (result.reply, budget)
+            let response = result.reply
+            let settled = budget
             let decision = decision(result) { [proposals, base = controller.image, records = result.records] stored in
                 var refusal = response
                 refusal.notStored(because: proposals.problem)

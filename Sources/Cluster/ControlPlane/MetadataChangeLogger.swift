@@ -82,7 +82,8 @@ struct MetadataChangeLogger {
             let name = resource.name.text
             guard let id = delta.image.topics[name]?.id, delta.base.topics[id] != nil else { return }
         }
-        let (old, new) = (delta.base.configuration(of: resource), delta.image.configuration(of: resource))
+        let old = delta.base.configuration(of: resource)
+        let new = delta.image.configuration(of: resource)
         guard old != new else { return }
         log.info(
             "changed configuration", at: now,
@@ -105,10 +106,12 @@ struct MetadataChangeLogger {
     }
 
     private mutating func logQuotas(_ delta: ClusterDelta, at now: MonotonicTime) {
-        let (old, new) = (delta.base, delta.image)
+        let old = delta.base
+        let new = delta.image
         let entities = Set(old.allClientQuotas.map(\.entity)).union(new.allClientQuotas.map(\.entity))
         for entity in entities where old.quotas(of: entity) != new.quotas(of: entity) {
-            let (before, after) = (old.quotas(of: entity), new.quotas(of: entity))
+            let before = old.quotas(of: entity)
+            let after = new.quotas(of: entity)
             let whose = entity.parts.map {
                 "\($0.kind.name)=\($0.name.map { MetadataChangeLogger.clip($0.text) } ?? "(default)")"
             }

@@ -10,7 +10,8 @@ extension Controller {
     /// Adds rules. Each succeeds or fails on its own; one that exists already succeeds, and is not mirrored any more.
     public func createAcls(_ request: CreateAclsRequest) -> ControllerResult<CreateAclsResponse> {
         var result = ControllerResult(reply: CreateAclsResponse())
-        var (added, present) = (Set<AclBinding>(), Set<AclBinding>())
+        var added = Set<AclBinding>()
+        var present = Set<AclBinding>()
         result.reply.results = request.creations.map { creation in
             do throws(InvalidAcl) {
                 let rule = try AclBinding(creation)
@@ -45,7 +46,8 @@ extension Controller {
 
     /// Removes the rules that each filter selects.
     public func deleteAcls(_ request: DeleteAclsRequest) -> ControllerResult<DeleteAclsResponse> {
-        var (response, removed) = (DeleteAclsResponse(), [AclBinding]())
+        var response = DeleteAclsResponse()
+        var removed = [AclBinding]()
         response.filterResults = request.filters.map { filter in
             if filter.hasUnknownCode {
                 return .init(ControllerError(.invalidRequest, "The filter has an unknown code."))

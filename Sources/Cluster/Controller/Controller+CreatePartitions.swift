@@ -48,7 +48,8 @@ extension Controller {
         _ wanted: CreatePartitionsRequest.CreatePartitionsTopic, to topic: TopicImage, atMost limit: Int,
         using generator: inout some RandomNumberGenerator
     ) throws(ControllerError) -> [MetadataRecord] {
-        let (count, present) = (Int(wanted.count), topic.partitions.count)
+        let count = Int(wanted.count)
+        let present = topic.partitions.count
         if count == present { throw ControllerError(.invalidPartitions, "Topic already has \(present) partition(s).") }
         if count < present {
             throw ControllerError(

@@ -38,8 +38,11 @@ extension Controller {
             lifetimeMs: min(lifetimeMs > 0 ? lifetimeMs : .max, tokenSettings.maximumLifetimeMs))
         token.expire(after: tokenSettings.renewalPeriodMs, from: now)
         var response = CreateDelegationTokenResponse(.none, owner: owner, requester: requester)
-        (response.tokenId, response.hmac, response.issueTimestampMs) = (id.text, hmac, now.timestamp)
-        (response.expiryTimestampMs, response.maxTimestampMs) = (token.expiryMs, token.latestExpiryMs)
+        response.tokenId = id.text
+        response.hmac = hmac
+        response.issueTimestampMs = now.timestamp
+        response.expiryTimestampMs = token.expiryMs
+        response.maxTimestampMs = token.latestExpiryMs
         return ControllerResult(records: [.account(.token(token))], reply: response)
     }
 
@@ -105,7 +108,8 @@ public protocol TokenExpiryResponse: Sendable {
 extension TokenExpiryResponse {
     public init(_ error: ErrorCode, expiryMs: Int64) {
         self.init()
-        (errorCode, expiryTimestampMs) = (error, expiryMs)
+        errorCode = error
+        expiryTimestampMs = expiryMs
     }
 }
 

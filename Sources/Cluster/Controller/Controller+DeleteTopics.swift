@@ -123,7 +123,11 @@ private struct TopicDeletion {
     }
 
     private mutating func respond(_ name: String?, _ id: UUID, _ error: ControllerError?) {
-        result.reply.responses.append(.init(error) { ($0.name, $0.topicId) = (name, id) })
+        result.reply.responses.append(
+            .init(error) {
+                $0.name = name
+                $0.topicId = id
+            })
     }
 }
 

@@ -115,7 +115,8 @@ extension PartitionChange {
         setReplicas(state.replicas.filter { !added.contains($0) }) { _ in .zero }
         state.inSyncReplicas.removeAll(where: added.contains)
         state.eligibleLeaderReplicas.removeAll(where: added.contains)
-        (state.addingReplicas, state.removingReplicas) = ([], [])
+        state.addingReplicas = []
+        state.removingReplicas = []
         return !state.inSyncReplicas.isEmpty || !state.eligibleLeaderReplicas.isEmpty
     }
 }

@@ -43,7 +43,8 @@ extension Controller {
     }
 
     private func problem(with update: UpdateFeaturesRequest.FeatureUpdateKey, _ type: UpgradeType?) -> String? {
-        let (name, wanted) = (update.feature, update.maxVersionLevel)
+        let name = update.feature
+        let wanted = update.maxVersionLevel
         if wanted < 0 { return "A feature version cannot be less than 0." }
         guard let type else { return "The controller does not support the given upgrade type." }
         let here = "Local controller \(configuration.nodeId)"

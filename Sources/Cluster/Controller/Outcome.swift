@@ -14,7 +14,8 @@ extension Outcome {
     ///   - identify: sets the fields that say what the outcome is about.
     public init(_ error: ControllerError?, _ identify: (inout Self) -> Void = { _ in }) {
         self.init()
-        (errorCode, errorMessage) = ((error?.code ?? .none), error?.message)
+        errorCode = (error?.code ?? .none)
+        errorMessage = error?.message
         identify(&self)
     }
 }

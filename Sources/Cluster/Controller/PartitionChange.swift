@@ -89,7 +89,8 @@ struct PartitionChange {
         guard !inSync.isEmpty, areInSync else { return }
         setReplicas(replicas) { _ in .zero }
         state.inSyncReplicas = inSync
-        (state.addingReplicas, state.removingReplicas) = ([], [])
+        state.addingReplicas = []
+        state.removingReplicas = []
     }
 
     /// A replica that leaves the in-sync replicas stays eligible while fewer than the minimum are in sync: the high

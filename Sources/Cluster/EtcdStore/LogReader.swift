@@ -74,7 +74,8 @@ final class LogReader {
     func close() {
         watch.close()
         state = .closed
-        (waiting, served) = ([], [])
+        waiting = []
+        served = []
     }
 
     /// The copy of an image; nil unless the image ends with `newest`.
@@ -285,7 +286,8 @@ final class LogReader {
             if let problem = formerLogs.problem(with: history.remembered ?? newest) { return stop(problem) }
             self.formerLogs = formerLogs
             history.skip(to: last)
-            (earlier, newest) = ([], last)
+            earlier = []
+            newest = last
             deliver(.snapshot(MetadataSnapshotPart(entry: last.id, content: snapshot)))
         }
         look()
@@ -308,7 +310,8 @@ final class LogReader {
         watch.close()
         state = .stopped(problem)
         stops += 1
-        (waiting, served) = ([], [])
+        waiting = []
+        served = []
         onStop(problem)
     }
 }

@@ -24,7 +24,8 @@ final class SpaceGuard {
     func start() {
         guard !client.isClosed else { return }
         client.etcd.readUsage { [self] result in
-            let (wasNearlyFull, wasFull) = (isNearlyFull, isFull)
+            let wasNearlyFull = isNearlyFull
+            let wasFull = isFull
             if case .success(let found) = result { usage = found }
             if isNearlyFull != wasNearlyFull, let usage { notify(isNearlyFull ? .nearlyFull(usage) : .hasSpaceAgain) }
             if isFull != wasFull { notify(isFull ? .full : .writableAgain) }

@@ -25,7 +25,9 @@ public struct ResourcePattern: Hashable, Sendable {
     public let kind: Kind
 
     public init(_ type: ResourceType, _ name: Name, _ kind: Kind = .literal) {
-        (self.type, self.name, self.kind) = (type, name, kind)
+        self.type = type
+        self.name = name
+        self.kind = kind
     }
 
     public var isWildcard: Bool { kind == .literal && name == "*" }
@@ -49,8 +51,11 @@ public struct AclBinding: Hashable, Comparable, Sendable {
         _ permission: AclPermission, _ principal: Principal, _ operation: AclOperation, _ pattern: ResourcePattern,
         host: Name = "*"
     ) {
-        (self.permission, self.principal, self.operation) = (permission, principal, operation)
-        (self.pattern, self.host) = (pattern, host)
+        self.permission = permission
+        self.principal = principal
+        self.operation = operation
+        self.pattern = pattern
+        self.host = host
     }
 
     /// By pattern, then by principal.
@@ -70,7 +75,10 @@ public struct AclRecord: Sendable, Equatable {
     public var rule: AclBinding
     public var isRemoval: Bool
 
-    public init(_ rule: AclBinding, isRemoval: Bool = false) { (self.rule, self.isRemoval) = (rule, isRemoval) }
+    public init(_ rule: AclBinding, isRemoval: Bool = false) {
+        self.rule = rule
+        self.isRemoval = isRemoval
+    }
 
     func encode(into writer: inout ByteWriter) {
         for code in [

@@ -43,7 +43,8 @@ public struct AclsImage: Sendable, Equatable {
     }
 
     public mutating func apply(_ record: AclRecord) {
-        let (rule, change) = (record.rule, record.isRemoval ? -1 : 1)
+        let rule = record.rule
+        let change = record.isRemoval ? -1 : 1
         guard contains(rule) == record.isRemoval else { return }
         var own = byPrincipal[rule.principal] ?? [:]
         var list = own[rule.pattern] ?? []

@@ -13,7 +13,10 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
 
     public static func user(_ name: String) -> Principal { Principal(type: "User", name: Name(name)) }
 
-    public init(type: Name, name: Name) { (self.type, self.name) = (type, name) }
+    public init(type: Name, name: Name) {
+        self.type = type
+        self.name = name
+    }
 
     /// Reads `TYPE:NAME`; nil without a colon.
     public init?(_ text: String) {

@@ -25,16 +25,23 @@ extension AclFilter {
     /// Selects all rules of a type; with nil, of all types that Kafka has.
     public init(allOf type: ResourceType?) {
         self.init()
-        (resourceNameFilter, principalFilter, hostFilter) = (nil, nil, nil)
-        (resourceTypeFilter, patternTypeFilter) = (type?.rawValue ?? anyCode, anyCode)
-        (operation, permissionType) = (anyCode, anyCode)
+        resourceNameFilter = nil
+        principalFilter = nil
+        hostFilter = nil
+        resourceTypeFilter = type?.rawValue ?? anyCode
+        patternTypeFilter = anyCode
+        operation = anyCode
+        permissionType = anyCode
     }
 
     public init(exactly rule: AclBinding) {
         self.init(allOf: rule.pattern.type)
-        (resourceNameFilter, patternTypeFilter) = (rule.pattern.name.text, rule.pattern.kind.rawValue)
-        (principalFilter, hostFilter) = (rule.principal.description, rule.host.text)
-        (operation, permissionType) = (rule.operation.rawValue, rule.permission.rawValue)
+        resourceNameFilter = rule.pattern.name.text
+        patternTypeFilter = rule.pattern.kind.rawValue
+        principalFilter = rule.principal.description
+        hostFilter = rule.host.text
+        operation = rule.operation.rawValue
+        permissionType = rule.permission.rawValue
     }
 
     public var hasUnknownCode: Bool {

@@ -10,7 +10,9 @@ public struct Requester: Hashable, Sendable {
     public let hosts: [Name]
 
     public init(_ principal: Principal, groups: [Principal] = [], hosts: [Name]) {
-        (self.principal, self.groups, self.hosts) = (principal, groups, hosts)
+        self.principal = principal
+        self.groups = groups
+        self.hosts = hosts
     }
 
     fileprivate var principals: [Principal] { [principal] + groups + [.everybody] }
@@ -53,7 +55,8 @@ public struct Authorizer: Sendable {
     ///   - superUsers: the value of `super.users`.
     ///   - allowsUnguarded: `allow.everyone.if.no.acl.found`.
     public init(_ acls: AclsImage, superUsers: String = "", allowsUnguarded: Bool = false) {
-        (self.acls, self.allowsUnguarded) = (acls, allowsUnguarded)
+        self.acls = acls
+        self.allowsUnguarded = allowsUnguarded
         self.superUsers = Set(
             superUsers.split(separator: ";").compactMap { entry in
                 var text = entry.drop(while: \.isWhitespace)
@@ -136,9 +139,8 @@ extension Authorizer {
         let ordered =
             wanted.filter { !implied.contains($0.operation) } + wanted.filter { implied.contains($0.operation) }
         return ordered.filter { rule in
-            let (requester, resource) = (
-                Requester(rule.principal, hosts: []), Resource(rule.pattern.type, rule.pattern.name.text)
-            )
+            let requester = Requester(rule.principal, hosts: [])
+            let resource = Resource(rule.pattern.type, rule.pattern.name.text)
             if rule.operation == .idempotentWrite, trial.allowsWritingAnyTopic(requester) { return false }
             guard !resource.name.isEmpty, trial.decide(requester, rule.operation, resource) == .nothingAllows else {
                 return false

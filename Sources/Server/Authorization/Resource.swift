@@ -7,7 +7,10 @@ public struct Resource: Hashable, Sendable, CustomStringConvertible {
     public let type: ResourceType
     public let name: Name
 
-    public init(_ type: ResourceType, _ name: String) { (self.type, self.name) = (type, Name(name)) }
+    public init(_ type: ResourceType, _ name: String) {
+        self.type = type
+        self.name = Name(name)
+    }
 
     public static let cluster = Resource(.cluster, "kafka-cluster")
     public static func topic(_ name: String) -> Resource { Resource(.topic, name) }

@@ -135,7 +135,9 @@ public final class Coordinator<Machine: CoordinatorMachine> {
             untaken.append(Decision(version: decided, effects.transaction))
         }
         guard !effects.records.isEmpty else { return true }
-        let (limits, recordCount, decisionCount) = (limits(), records.count, untaken.count)
+        let limits = limits()
+        let recordCount = records.count
+        let decisionCount = untaken.count
         var decision = Decision(version: decided.next, effects.transaction)
         var separations = effects.separations.makeIterator()
         var end = separations.next() ?? effects.records.count

@@ -72,7 +72,8 @@ public struct PrincipalMapping: Sendable {
 
     /// As in Kafka, `$` takes as many digits as give the number of a group, and stands for itself if none do.
     private static func fill(_ replacement: Substring, with groups: [String]) -> String {
-        var (result, rest) = ("", replacement)
+        var result = ""
+        var rest = replacement
         while let character = rest.popFirst() {
             var group: Int?
             while character == "$", let digit = Int(rest.prefix(1)), (group ?? 0) * 10 + digit < groups.count {

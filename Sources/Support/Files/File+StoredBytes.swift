@@ -11,7 +11,8 @@ extension File {
     public func withStoredBytes<Result>(
         at position: Int64, count: Int, _ body: (UnsafeRawBufferPointer) -> Result
     ) throws(FileError) -> Result {
-        let (block, lead) = (Self.blockSize, Int(position % Int64(Self.blockSize)))
+        let block = Self.blockSize
+        let lead = Int(position % Int64(Self.blockSize))
         let buffer = UnsafeMutableRawBufferPointer.allocate(
             byteCount: (lead + count + block - 1) / block * block, alignment: block)
         defer { buffer.deallocate() }

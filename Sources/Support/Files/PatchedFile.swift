@@ -28,12 +28,17 @@ public final class PatchedFile: File {
         self.base = base
         self.patches = patches
         let last = patches.last?.end ?? 0
-        var (first, start, end) = (Int64.max, last, last)
+        var first = Int64.max
+        var start = last
+        var end = last
         for patch in patches.reversed() {
             if patch.end == start { start = patch.position }
-            (first, end) = (min(first, patch.position), max(end, patch.end))
+            first = min(first, patch.position)
+            end = max(end, patch.end)
         }
-        (patchedFrom, covered, self.end) = (first, start..<last, end)
+        patchedFrom = first
+        covered = start..<last
+        self.end = end
     }
 
     public var path: String { base.path }

@@ -42,7 +42,10 @@ public struct HTTPClientRequest: Sendable {
             throw HTTPClientError("a redirect is only followed to \(schemes.joined(separator: " or "))")
         }
         var next = self
-        (next.url, next.method, next.body, next.headers) = (target, nil, nil, [])
+        next.url = target
+        next.method = nil
+        next.body = nil
+        next.headers = []
         next.tls = TLSFiles(authorities: tls.authorities)
         return next
     }
@@ -112,7 +115,8 @@ public final class HTTPExchange {
     /// Ends the exchange. Nothing is reported after this call.
     public func cancel() {
         guard completion != nil else { return }
-        (stream, completion) = (nil, nil)
+        stream = nil
+        completion = nil
         client.cancel(self)
     }
 
@@ -202,7 +206,8 @@ public final class HTTPExchange {
 
     func end(_ outcome: Result<HTTPClientResponse, HTTPClientError>) {
         let completion = self.completion
-        (self.stream, self.completion) = (nil, nil)
+        self.stream = nil
+        self.completion = nil
         completion?(outcome)
     }
 

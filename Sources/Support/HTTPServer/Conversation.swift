@@ -46,7 +46,8 @@ final class Conversation {
                 guard !isTooLarge else { return refuse(.contentTooLarge, connection) }
                 var request = HTTPRequest(
                     method: method, target: target, headers: headers, body: body, parameters: parameters)
-                (request.peer, request.isSecure) = (connection.peer, connection.isSecure)
+                request.peer = connection.peer
+                request.isSecure = connection.isSecure
                 return dispatch(request, to: route, connection)
             }
             return append(bytes, limit: route.maximumBodyBytes)

@@ -18,10 +18,16 @@ public struct RecentlyUsed<Key: Hashable, Value> {
     @inlinable public mutating func set(_ key: Key, _ value: Value) {
         if !older.isEmpty { older[key] = nil }
         newer[key] = value
-        if newer.count >= capacity { (older, newer) = (newer, [:]) }
+        if newer.count >= capacity {
+            older = newer
+            newer = [:]
+        }
     }
 
-    @inlinable public mutating func remove(_ key: Key) { (newer[key], older[key]) = (nil, nil) }
+    @inlinable public mutating func remove(_ key: Key) {
+        newer[key] = nil
+        older[key] = nil
+    }
 }
 
 extension RecentlyUsed: Sendable where Key: Sendable, Value: Sendable {}

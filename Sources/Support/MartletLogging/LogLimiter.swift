@@ -16,7 +16,10 @@ public struct LogLimiter: Sendable {
             suppressed += 1
             return nil
         }
-        defer { (last, suppressed) = (now, 0) }
+        defer {
+            last = now
+            suppressed = 0
+        }
         return suppressed
     }
 }

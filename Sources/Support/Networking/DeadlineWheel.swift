@@ -94,7 +94,8 @@ package struct DeadlineWheel {
     /// The earliest deadline itself. Unlike `nextDue`, it takes time linear in the deadlines of a slot.
     package var firstDeadline: Int64? {
         guard let (start, slot) = nextSlot() else { return nil }
-        var (first, index) = (Int64.max, slots[slot].first)
+        var first = Int64.max
+        var index = slots[slot].first
         while index >= 0 {
             first = min(first, entries[Int(index)].due)
             index = entries[Int(index)].next
@@ -150,8 +151,9 @@ package struct DeadlineWheel {
     }
 
     private mutating func unlink(_ index: Int32) {
-        let (next, previous, slot) =
-            (entries[Int(index)].next, entries[Int(index)].previous, Int(entries[Int(index)].slot))
+        let next = entries[Int(index)].next
+        let previous = entries[Int(index)].previous
+        let slot = Int(entries[Int(index)].slot)
         if previous >= 0 { entries[Int(previous)].next = next } else { slots[slot].first = next }
         if next >= 0 { entries[Int(next)].previous = previous } else { slots[slot].last = previous }
         if slots[slot].first < 0 { occupied[slot >> 6] &= ~(1 << UInt64(slot & 63)) }

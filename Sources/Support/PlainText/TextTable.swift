@@ -17,7 +17,8 @@ package struct TextTable {
     private let overflow: Overflow
 
     package init(_ headings: [String], indentation: Int = 0, overflow: Overflow = .shorten) {
-        (rows, self.overflow) = ([headings], overflow)
+        rows = [headings]
+        self.overflow = overflow
         self.indentation = String(repeating: " ", count: indentation)
     }
 

@@ -320,8 +320,16 @@ public final class EventLoop {
         poll.close()
         // Breaks the reference cycles between the event loop and its closures.
         wheel.removeAll()
-        (mailboxes, participants, soon, endings, waitingJobs, onEvent) = ([], [], [], [], [:], nil)
-        (dirty, resumed, starved, draining) = ([], [], [], nil)
+        mailboxes = []
+        participants = []
+        soon = []
+        endings = []
+        waitingJobs = [:]
+        onEvent = nil
+        dirty = []
+        resumed = []
+        starved = []
+        draining = nil
     }
 
     // MARK: - Memory of a tick

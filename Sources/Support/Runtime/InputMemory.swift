@@ -80,7 +80,8 @@ struct InputBufferPool {
     mutating func removeAll() {
         for buffer in kept { InputBufferPool.free(buffer) }
         kept = []
-        (keptBytes, fewestKeptBytes) = (0, 0)
+        keptBytes = 0
+        fewestKeptBytes = 0
     }
 
     private mutating func removeKept(_ capacity: Int) -> InputBuffer? {

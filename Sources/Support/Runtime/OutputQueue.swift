@@ -93,13 +93,15 @@ struct OutputQueue {
     mutating func removeAll() {
         items.removeAll()
         owners.removeAll()
-        (sliceBytes, fileBytes) = (0, 0)
+        sliceBytes = 0
+        fileBytes = 0
         forgetSent()
     }
 
     private mutating func forgetSent() {
         buffer?.writer.truncate(to: 0)
-        (sent, itemised) = (0, 0)
+        sent = 0
+        itemised = 0
     }
 
     // MARK: - Sending

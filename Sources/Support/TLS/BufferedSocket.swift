@@ -32,7 +32,10 @@ final class BufferedSocket {
     var unsentCount: Int { unsent.count }
 
     /// Lets OpenSSL receive a few more times. The limit keeps a peer whose records have no data from holding the thread.
-    func allowReceiving(atOnce size: Int) { (receiveSize, receivesLeft) = (size, 4) }
+    func allowReceiving(atOnce size: Int) {
+        receiveSize = size
+        receivesLeft = 4
+    }
 
     /// The next byte, which stays in the socket; nil if there is none.
     func peek() -> UInt8? {
@@ -70,7 +73,10 @@ final class BufferedSocket {
         let count = min(destination.count, received.count - taken)
         received.withUnsafeBytes { destination.copyMemory(from: .init(rebasing: $0[taken..<taken + count])) }
         taken += count
-        if taken == received.count { (received, taken) = ([], 0) }
+        if taken == received.count {
+            received = []
+            taken = 0
+        }
         return count
     }
 

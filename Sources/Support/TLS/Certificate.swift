@@ -57,7 +57,8 @@ public struct TLSIdentity: Sendable {
         guard let own = rest.firstIndex(where: { X509_check_private_key($0.pointer, key.pointer) == 1 }) else {
             return nil
         }
-        (self.key, certificate) = (key, rest.remove(at: own))
+        self.key = key
+        certificate = rest.remove(at: own)
         rest.removeAll { $0.hasIssued($0) }
         while let issuer = rest.firstIndex(where: { $0.hasIssued(intermediates.last ?? certificate) }) {
             intermediates.append(rest.remove(at: issuer))

@@ -29,7 +29,8 @@ package enum DistinguishedName {
     }
 
     private static func attribute(_ entry: OpaquePointer) -> String {
-        let (type, value) = (X509_NAME_ENTRY_get_object(entry), X509_NAME_ENTRY_get_data(entry))
+        let type = X509_NAME_ENTRY_get_object(entry)
+        let value = X509_NAME_ENTRY_get_data(entry)
         let keyword = keywords[OBJ_obj2nid(type)]
         if let keyword, textTypes.contains(ASN1_STRING_type(value)),
             let bytes = OpenSSL.bytes({ ASN1_STRING_to_UTF8(&$0, value) }),

@@ -40,7 +40,8 @@ enum IssuerLookup {
     /// The caller owns the stack.
     private static func revocationLists(of name: OpaquePointer?, _ check: OpaquePointer?) -> OpaquePointer? {
         let stack = X509_STORE_CTX_get1_crls(check, name)
-        let (lists, chain) = (OpenSSL.elements(of: stack), OpenSSL.elements(of: X509_STORE_CTX_get0_chain(check)))
+        let lists = OpenSSL.elements(of: stack)
+        let chain = OpenSSL.elements(of: X509_STORE_CTX_get0_chain(check))
         let issuers = chain.prefix(max(Int(X509_STORE_CTX_get_error_depth(check)), 0) + 2)
         guard lists.count > 1, let issuer = issuers.last, X509_NAME_cmp(X509_get_subject_name(issuer), name) == 0 else {
             return stack

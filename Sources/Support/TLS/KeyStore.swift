@@ -14,7 +14,8 @@ struct KeyStore {
     /// - Parameter keyPassword: nil to leave keys out.
     init(_ sources: [TLSSettings.Source], password: String = "", keyPassword: String? = nil) throws(TLSError) {
         OpenSSL.prepare()
-        (self.password, self.keyPassword) = (password, keyPassword)
+        self.password = password
+        self.keyPassword = keyPassword
         for source in sources {
             do { try read(source) } catch {
                 throw TLSError("\(source.setting): \(source.path ?? "the value") \(error)")

@@ -17,7 +17,8 @@ final class OpenSSLObject: @unchecked Sendable {
 
     init?(_ pointer: OpaquePointer?, free: @escaping (OpaquePointer?) -> Void) {
         guard let pointer else { return nil }
-        (self.pointer, self.free) = (pointer, free)
+        self.pointer = pointer
+        self.free = free
     }
 
     deinit { free(pointer) }

@@ -44,7 +44,8 @@ extension TLSIdentity {
         guard let key = OpenSSLObject(martlet_EVP_EC_gen("P-256"), free: EVP_PKEY_free),
             let certificate = Certificate(owning: X509_new())
         else { throw .last(problem) }
-        let (new, signer) = (certificate.pointer, (issuer?.certificate ?? certificate).pointer)
+        let new = certificate.pointer
+        let signer = (issuer?.certificate ?? certificate).pointer
         var context = X509V3_CTX()
         X509V3_set_ctx(&context, signer, new, nil, nil, 0)
         func add(_ kind: Int32, _ value: String) -> Bool {

@@ -86,7 +86,8 @@ public final class TLSTransport: SecureTransport {
     public func read(into buffer: UnsafeMutableRawBufferPointer) -> TransportResult {
         if let wait = shakeHands() { return wait }
         socket.allowReceiving(atOnce: min(buffer.count + 1_024, TLSTransport.receiveSize))
-        var (filled, stop) = (0, TransportResult.wantsInput)
+        var filled = 0
+        var stop = TransportResult.wantsInput
         while filled < buffer.count {
             let count = SSL_read(ssl, buffer.baseAddress?.advanced(by: filled), Int32(clamping: buffer.count - filled))
             guard count > 0 else {
@@ -116,7 +117,8 @@ public final class TLSTransport: SecureTransport {
             if isLast || socket.unsentCount >= TLSTransport.sendSize, let wait = socket.flush(more: !isLast) {
                 return done > 0 && wait == .wantsOutput ? .bytes(done) : wait
             }
-            (done, sealed) = (done + sealed, 0)
+            done = done + sealed
+            sealed = 0
         }
         return .bytes(done)
     }
@@ -148,7 +150,8 @@ public final class TLSTransport: SecureTransport {
         // OpenSSL verifies nothing when a session is resumed.
         if let certificate, certificate.end < time(nil) { return fail(.certificate("certificate has expired")) }
         do { try acceptor?.endHandshake(with: certificate) } catch { return fail(.certificate(error.description)) }
-        (isEstablished, acceptor) = (true, nil)
+        isEstablished = true
+        acceptor = nil
         ERR_clear_error()
         return nil
     }
@@ -164,7 +167,8 @@ public final class TLSTransport: SecureTransport {
     }
 
     private func begin(_ context: TLSContext) -> Bool {
-        (self.context, ssl) = (context, SSL_new(context.pointer))
+        self.context = context
+        ssl = SSL_new(context.pointer)
         guard ssl != nil, let bio = socket.makeBIO() else {
             failure = .other(OpenSSL.popReason())
             return false

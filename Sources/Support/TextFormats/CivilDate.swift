@@ -19,7 +19,9 @@ public struct CivilDate: Equatable, Sendable {
         guard var seconds = Int(exactly: Int128(daysSince1970) * Int128(Self.secondsPerDay) + Int128(Self.noon)),
             gmtime_r(&seconds, &time) != nil
         else { return nil }
-        (year, month, day) = (Int(time.tm_year) + 1900, Int(time.tm_mon) + 1, Int(time.tm_mday))
+        year = Int(time.tm_year) + 1900
+        month = Int(time.tm_mon) + 1
+        day = Int(time.tm_mday)
         self.daysSince1970 = daysSince1970
     }
 
@@ -27,11 +29,16 @@ public struct CivilDate: Equatable, Sendable {
     public init?(year: Int, month: Int, day: Int) {
         guard (0...9999).contains(year), (1...12).contains(month), (1...31).contains(day) else { return nil }
         var time = tm()
-        (time.tm_year, time.tm_mon, time.tm_mday, time.tm_hour) = (Int32(year - 1900), Int32(month - 1), Int32(day), 12)
+        time.tm_year = Int32(year - 1900)
+        time.tm_mon = Int32(month - 1)
+        time.tm_mday = Int32(day)
+        time.tm_hour = 12
         let seconds = timegm(&time)
         // `timegm` moves a day past the end of its month into the next.
         guard time.tm_mday == day else { return nil }
-        (self.year, self.month, self.day) = (year, month, day)
+        self.year = year
+        self.month = month
+        self.day = day
         daysSince1970 = seconds / Self.secondsPerDay - (seconds < 0 ? 1 : 0)
     }
 }

@@ -49,7 +49,8 @@ private struct TreeBuilder {
         members.reserveCapacity(Int(tokens[index].count))
         var child = index + 1
         while child < tokens[index].next {
-            let (name, token) = (string(tokens[child]), tokens[child + 1])
+            let name = string(tokens[child])
+            let token = tokens[child + 1]
             let isVerbatim = (token.kind == .array || token.kind == .object) && verbatimMembers.contains(name)
             members.append(JSON.Member(name, isVerbatim ? .string(originalText(of: token)) : value(at: child + 1)))
             child = Int(token.next)
@@ -67,7 +68,9 @@ private struct TreeBuilder {
     /// Tokens do not record where an array or object ends, so its text is scanned again.
     private func originalText(of container: JSONToken) -> String {
         original.withUnsafeBufferPointer { text in
-            var (end, depth, isInString) = (Int(container.start), 0, false)
+            var end = Int(container.start)
+            var depth = 0
+            var isInString = false
             repeat {
                 switch text[end] {
                 case UInt8(ascii: "\""): isInString.toggle()

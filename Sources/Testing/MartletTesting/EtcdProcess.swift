@@ -15,7 +15,8 @@ final class EtcdProcess {
     ///   - program: a path, or a name to be found in PATH; nil for `etcd`.
     ///   - directory: for the data; it must exist.
     init(_ program: String?, in directory: String) throws(TestBrokerError) {
-        let (path, data) = (try EtcdProcess.find(program ?? "etcd"), "\(directory)/etcd")
+        let path = try EtcdProcess.find(program ?? "etcd")
+        let data = "\(directory)/etcd"
         client = try ReservedPort()
         peer = try ReservedPort()
         let clientURL = "http://\(client.address)"
@@ -26,7 +27,8 @@ final class EtcdProcess {
             "test=\(peerURL)",
         ]
         let command = arguments.map(EtcdProcess.quoted).joined(separator: " ")
-        let (log, ended) = ("\(data).log", "\(data).ended")
+        let log = "\(data).log"
+        let ended = "\(data).ended"
         // A command in the background has no standard input, unless it is given another descriptor of it.
         let script = """
             exec 3<&0
@@ -55,7 +57,8 @@ final class EtcdProcess {
     /// Starts a shell with a pipe to its standard input.
     private static func run(_ script: String) -> UnsafeMutablePointer<FILE>? {
         // A shell would wait forever for a process that has ended if it inherited a blocked SIGCHLD.
-        var (none, blocked) = (sigset_t(), sigset_t())
+        var none = sigset_t()
+        var blocked = sigset_t()
         sigemptyset(&none)
         pthread_sigmask(SIG_SETMASK, &none, &blocked)
         defer { pthread_sigmask(SIG_SETMASK, &blocked, nil) }
@@ -80,7 +83,8 @@ final class EtcdProcess {
     private static func lastLine(of path: String) -> String {
         guard let file = fopen(path, "re") else { return "it has written nothing" }
         defer { fclose(file) }
-        var (line, buffer) = ("it has written nothing", [CChar](repeating: 0, count: 4_096))
+        var line = "it has written nothing"
+        var buffer = [CChar](repeating: 0, count: 4_096)
         while fgets(&buffer, Int32(buffer.count), file) != nil {
             line = String(
                 decoding: buffer.prefix { $0 != 0 && $0 != 10 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)

@@ -48,7 +48,8 @@ public final class TestBroker: Sendable {
     public var clientConfiguration: KafkaClient.Configuration {
         var configuration = KafkaClient.Configuration(bootstrapServers: bootstrap)
         configuration.schemaRegistry = registryURL.map { .init(url: $0) }
-        (configuration.consumer.start, configuration.consumer.heartbeatInterval) = (.earliest, .milliseconds(100))
+        configuration.consumer.start = .earliest
+        configuration.consumer.heartbeatInterval = .milliseconds(100)
         return configuration
     }
 

@@ -18,7 +18,8 @@ extension Sequence<DescribeUsageResponse.RateSample> {
     package var merged: [Element] {
         Dictionary(grouping: self, by: \.timeMs).sorted { $0.key < $1.key }.map { time, samples in
             var sample = Element()
-            (sample.timeMs, sample.rates) = (time, samples.map(\.rates).sum)
+            sample.timeMs = time
+            sample.rates = samples.map(\.rates).sum
             return sample
         }
     }

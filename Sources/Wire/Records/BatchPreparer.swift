@@ -35,7 +35,9 @@ public struct BatchPreparer: Sendable {
 
     /// - Parameter level: Kafka's level of `compression`; nil for the default.
     public init(rules: VerificationRules, compression: Compression?, level: Int?) {
-        (self.rules, self.compression, self.level) = (rules, compression, compression == nil ? nil : level)
+        self.rules = rules
+        self.compression = compression
+        self.level = compression == nil ? nil : level
     }
 
     /// This may take seconds: a batch may decompress to `rules.maximumDecompressedSize`.
@@ -103,7 +105,8 @@ public struct BatchPreparer: Sendable {
             return PreparedBatch(.rejected(BatchRejection(.messageTooLarge, reason)))
         }
         var facts = facts
-        (facts.header, facts.stamp) = (header, nil)
+        facts.header = header
+        facts.stamp = nil
         return PreparedBatch(.accepted(facts, rebuilt: rebuilt))
     }
 }

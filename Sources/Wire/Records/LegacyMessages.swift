@@ -52,7 +52,8 @@ public enum LegacyMessages {
             attributes: BatchAttributes(compression: outer.compression), baseTimestamp: first.timestamp,
             maxTimestamp: outer.isLogAppendTime ? outer.timestamp : messages.map(\.timestamp).max() ?? -1,
             producerId: -1, producerEpoch: -1, baseSequence: -1, recordCount: Int32(messages.count))
-        (header.baseOffset, header.lastOffsetDelta) = (first.offset, lastDelta)
+        header.baseOffset = first.offset
+        header.lastOffsetDelta = lastDelta
         if outer.isLogAppendTime { header.attributes.timestampType = .logAppendTime }
         var batch = ByteWriter(capacity: records.count + RecordBatchHeader.size)
         batch.skipBatchHeader()
@@ -94,7 +95,8 @@ public enum LegacyMessages {
     private static func xxHash32(short bytes: ArraySlice<UInt8>) -> UInt32 {
         let primes: [UInt32] = [2_654_435_761, 2_246_822_519, 3_266_489_917, 668_265_263, 374_761_393]
         func rotated(_ value: UInt32, by bits: UInt32) -> UInt32 { value << bits | value >> (32 - bits) }
-        var (hash, rest) = (primes[4] &+ UInt32(bytes.count), bytes)
+        var hash = primes[4] &+ UInt32(bytes.count)
+        var rest = bytes
         while rest.count >= 4 {
             let word = rest.prefix(4).reversed().reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
             hash = rotated(hash &+ word &* primes[2], by: 17) &* primes[3]
@@ -143,14 +145,16 @@ private struct Message {
     init(_ entry: Entry) throws(DecodeError) {
         var cursor = ByteCursor(entry.bytes)
         try cursor.skip(RecordBatchHeader.logOverhead)
-        let (checksum, covered) = (try cursor.uint32(), cursor.rest)
+        let checksum = try cursor.uint32()
+        let covered = cursor.rest
         let computed = crc32(0, covered.baseAddress?.assumingMemoryBound(to: UInt8.self), UInt32(covered.count))
         guard entry.isLegacy, computed == UInt(checksum) else { throw .invalidNumber }
         offset = entry.offset
         magic = try cursor.int8()
         let attributes = try cursor.uint8()
         guard let codec = Compression(rawValue: attributes & 7), codec != .zstd else { throw .unsupportedVersion }
-        (compression, isLogAppendTime) = (codec, magic == 1 && attributes & 8 != 0)
+        compression = codec
+        isLogAppendTime = magic == 1 && attributes & 8 != 0
         timestamp = magic == 1 ? try cursor.int64() : -1
         func field() throws(DecodeError) -> UnsafeRawBufferPointer? {
             guard let length = try cursor.bytesLength(compact: false) else { return nil }

@@ -52,11 +52,18 @@ extension ByteWriter {
 extension RecordBatchHeader {
     /// A whole batch without records, which says that a log reaches past `offset` although compaction has removed that record.
     public init(emptyAt offset: Int64, leaderEpoch: Int32) {
-        (baseOffset, partitionLeaderEpoch) = (offset, leaderEpoch)
-        (batchLength, checksum, lastOffsetDelta, recordCount) = (0, 0, 0, 0)
+        baseOffset = offset
+        partitionLeaderEpoch = leaderEpoch
+        batchLength = 0
+        checksum = 0
+        lastOffsetDelta = 0
+        recordCount = 0
         attributes = BatchAttributes(rawValue: 0)
-        (baseTimestamp, maxTimestamp) = (-1, -1)
-        (producerId, producerEpoch, baseSequence) = (-1, -1, -1)
+        baseTimestamp = -1
+        maxTimestamp = -1
+        producerId = -1
+        producerEpoch = -1
+        baseSequence = -1
         self = emptied
     }
 }

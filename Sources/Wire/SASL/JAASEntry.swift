@@ -7,7 +7,8 @@ public struct JAASEntry: Equatable, Sendable {
     public private(set) var options: [String: String] = [:]
 
     public init(loginModule: String, options: [String: String]) {
-        (self.loginModule, self.options) = (loginModule, options)
+        self.loginModule = loginModule
+        self.options = options
     }
 
     /// Reads exactly one entry. Errors do not quote the text.

@@ -7,9 +7,10 @@ public struct SaslIdentity: Equatable, Sendable {
     public let isByDelegationToken: Bool
 
     public init(user: String, groups: [String] = [], expiryMs: Int64? = nil, isByDelegationToken: Bool = false) {
-        (self.user, self.groups, self.expiryMs, self.isByDelegationToken) = (
-            user, groups, expiryMs, isByDelegationToken
-        )
+        self.user = user
+        self.groups = groups
+        self.expiryMs = expiryMs
+        self.isByDelegationToken = isByDelegationToken
     }
 }
 

@@ -6,7 +6,10 @@ public struct ScramSalting: Hashable, Sendable {
     public let salt: [UInt8]
     public let iterations: Int32
 
-    public init(salt: [UInt8], iterations: Int32) { (self.salt, self.iterations) = (salt, iterations) }
+    public init(salt: [UInt8], iterations: Int32) {
+        self.salt = salt
+        self.iterations = iterations
+    }
 
     /// Makes a salt as Kafka's tools do: 130 bits in base 36.
     ///
@@ -18,7 +21,8 @@ public struct ScramSalting: Hashable, Sendable {
             var rest = 0
             for index in number.indices {
                 let value = rest << 8 | Int(number[index])
-                (number[index], rest) = (UInt8(value / 36), value % 36)
+                number[index] = UInt8(value / 36)
+                rest = value % 36
             }
             digits += String(rest, radix: 36).utf8
         }
@@ -61,7 +65,10 @@ public struct ScramCredential: Hashable, Sendable {
     public let serverKey: [UInt8]
 
     public init(_ mechanism: ScramMechanism, _ salting: ScramSalting, storedKey: [UInt8], serverKey: [UInt8]) {
-        (self.mechanism, self.salting, self.storedKey, self.serverKey) = (mechanism, salting, storedKey, serverKey)
+        self.mechanism = mechanism
+        self.salting = salting
+        self.storedKey = storedKey
+        self.serverKey = serverKey
     }
 
     public init(_ mechanism: ScramMechanism, _ salting: ScramSalting, saltedPassword: [UInt8]) {

@@ -43,7 +43,8 @@ struct OpeningMessage {
 
     init(_ message: [UInt8]) throws(SaslError) {
         guard let rest = message[...].after("n,"), let end = rest.firstIndex(of: .comma) else { throw .malformed }
-        (header, body) = (message[...end], message[(end + 1)...])
+        header = message[...end]
+        body = message[(end + 1)...]
         if end > rest.startIndex {
             authorizationID = rest[..<end].after("a=").flatMap(SaslName.unescape)
             if authorizationID == nil { throw .malformed }

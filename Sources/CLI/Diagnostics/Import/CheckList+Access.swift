@@ -13,7 +13,8 @@ extension CheckList {
     private static let allowsEveryone = "allow.everyone.if.no.acl.found"
 
     mutating func checkAcls() {
-        let (source, target) = (facts.source, facts.target)
+        let source = facts.source
+        let target = facts.target
         let quotas = facts.quotaCount.map { ", \(counted($0, "quota"))" } ?? ""
         switch facts.mirror.settings.rules {
         case .none: return diagnosis.observe("rules", "ACLs and quotas are not mirrored")
@@ -45,7 +46,8 @@ extension CheckList {
     }
 
     private mutating func checkLockOuts() {
-        let (source, target) = (facts.source, facts.target)
+        let source = facts.source
+        let target = facts.target
         let isOpenHere = target[CheckList.allowsEveryone] == "true"
         let mayBeOpen = source[CheckList.allowsEveryone] == "true" || source.hides(CheckList.allowsEveryone)
         if !isOpenHere, source.hasAuthorizer == false || mayBeOpen {
@@ -80,7 +82,8 @@ extension CheckList {
     }
 
     mutating func checkLogins() {
-        let (source, target) = (facts.source, facts.target)
+        let source = facts.source
+        let target = facts.target
         let named = (source.acls.map(\.principal) + source.superUsers)
             .filter { $0.type == "User" && $0 != .everybody && $0 != .anonymous }.map(\.name.text)
         // A name with = is the subject of a certificate.
@@ -115,7 +118,8 @@ extension CheckList {
     }
 
     private mutating func checkKerberos() {
-        let (source, target) = (facts.source, facts.target)
+        let source = facts.source
+        let target = facts.target
         guard target.usesKerberos else {
             return diagnosis.find(
                 .warning, "login.gssapi", "the source takes logins by Kerberos (GSSAPI), and this cluster does not",

@@ -18,8 +18,11 @@ package struct CheckList {
     package var diagnosis = Diagnosis()
 
     package init(_ facts: ImportFacts, hint: @escaping (String) -> String) {
-        (self.facts, transfer, self.hint) = (facts, SettingsTransfer(facts), hint)
-        let (source, target) = (facts.source.metadata, facts.target.metadata)
+        self.facts = facts
+        transfer = SettingsTransfer(facts)
+        self.hint = hint
+        let source = facts.source.metadata
+        let target = facts.target.metadata
         diagnosis.observe("source", "\(facts.mirror.settings.source), \(counted(source.brokers.count, "broker"))")
         diagnosis.observe("here", counted(target.brokers.count, "broker"))
         checkTopics()
@@ -41,7 +44,8 @@ package struct CheckList {
     // MARK: Topics
 
     private mutating func checkTopics() {
-        let (topics, taken) = (facts.mirroredTopics, facts.blockedTopics.map(facts.targetName))
+        let topics = facts.mirroredTopics
+        let taken = facts.blockedTopics.map(facts.targetName)
         let partitions = topics.map { Int($0.partitionCount) }.reduce(0, +)
         diagnosis.observe("topics", "\(counted(topics.count, "topic")), \(counted(partitions, "partition"))")
         let excluded = facts.source.metadata.topics.keys.filter(facts.mirror.settings.topics.excluded.matches)
@@ -122,18 +126,21 @@ package struct CheckList {
         guard !facts.source.directories.isEmpty else {
             return diagnosis.observe("size", "not known, and so is the time")
         }
-        let (sizes, mirrored) = (facts.source.sizes, facts.target.sizes)
-        let (brokers, standard) = (
-            facts.target.metadata.brokers.count, facts.target["default.replication.factor"].flatMap { Int16($0) } ?? 1
-        )
+        let sizes = facts.source.sizes
+        let mirrored = facts.target.sizes
+        let brokers = facts.target.metadata.brokers.count
+        let standard = facts.target["default.replication.factor"].flatMap { Int16($0) } ?? 1
         // Sums of what brokers have told cannot overflow in floating point.
-        var (all, rest, needed) = (0.0, 0.0, 0.0)
+        var all = 0.0
+        var rest = 0.0
+        var needed = 0.0
         for topic in facts.mirroredTopics {
             for index in 0..<topic.partitionCount {
                 let size = sizes[TopicPartition(topic: topic.name, partition: index)] ?? 0
                 let missing = max(
                     size - (mirrored[TopicPartition(topic: facts.targetName(of: topic), partition: index)] ?? 0), 0)
-                (all, rest) = (all + Double(size), rest + Double(missing))
+                all = all + Double(size)
+                rest = rest + Double(missing)
                 needed += Double(missing) * Double(min(Int(max(topic.replicationFactor, standard)), brokers))
             }
         }

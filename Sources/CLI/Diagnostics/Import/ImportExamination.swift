@@ -28,11 +28,13 @@ package final class ImportExamination {
     package init(_ mirror: NewMirror, from addresses: [BrokerAddress], security: LinkSecurity, _ session: MirrorSession)
     {
         var configuration = session.client.configuration
-        (configuration.bootstrapServers, configuration.allowAutoTopicCreation) = (addresses, false)
+        configuration.bootstrapServers = addresses
+        configuration.allowAutoTopicCreation = false
         source = Client(
             loop: session.loop.secured(by: security), configuration: configuration,
             seed: .random(in: 0 ... .max))
-        (self.session, facts) = (session, ImportFacts(mirror: mirror))
+        self.session = session
+        facts = ImportFacts(mirror: mirror)
     }
 
     /// Fails the session if a cluster cannot be reached.
@@ -243,10 +245,12 @@ package final class ImportExamination {
             guard case .success(let fetched) = result else {
                 return bytes > 0 ? next() : note(.speed, next) { _ in }(result)
             }
-            let (total, time) = (bytes + Int64(fetched.bytes.count), MonotonicTime.current() - began)
+            let total = bytes + Int64(fetched.bytes.count)
+            let time = MonotonicTime.current() - began
             if total > 0 { facts.measuredRate = max(total * 1_000 / max(time.milliseconds, 1), 1) }
             let behind = fetched.bytes.withUnsafeBytes { stored in
-                var (batches, behind) = (RecordBatches(stored), offset)
+                var batches = RecordBatches(stored)
+                var behind = offset
                 while let batch = try? batches.next() {
                     behind = batch.header.baseOffset &+ Int64(batch.header.lastOffsetDelta) &+ 1
                 }

@@ -92,7 +92,8 @@ package struct ImportFacts {
 
     /// The selected topics that would be mirrored if their names were free. A topic that came from the target is not among them.
     var blockedTopics: [SourceTopic] {
-        let (taken, targetID) = (takenNames, target.metadata.clusterId ?? "")
+        let taken = takenNames
+        let targetID = target.metadata.clusterId ?? ""
         return topics.filter {
             taken.contains(targetName(of: $0))
                 && !mirror.settings.topics.closesLoop($0.name, settings: $0.settings, targetCluster: targetID)

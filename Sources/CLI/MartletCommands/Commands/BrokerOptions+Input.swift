@@ -46,7 +46,8 @@ extension BrokerOptions {
         input.providerSystem = LocalFiles()
         if let config { input.file = ConfigurationInput.File(path: config, text: try readText(config)) }
         input.arguments = settings.map { .init(key: $0.key, value: $0.value) }
-        (input.listenAddress, input.advertisedAddress) = (listen, advertise)
+        input.listenAddress = listen
+        input.advertisedAddress = advertise
         if let data {
             input.arguments.append(.init(key: "log.dirs", value: absolutePaths(data), option: "--data"))
         }

@@ -8,7 +8,8 @@ struct SettingArgument: ExpressibleByArgument {
 
     init(argument: String) throws(InvalidArgument) {
         let pair = try KeyValueArgument(argument: argument)
-        (key, value) = (pair.key, SettingUnits.expand(pair.value, of: pair.key))
+        key = pair.key
+        value = SettingUnits.expand(pair.value, of: pair.key)
     }
 
     var argumentText: String { "\(key)=\(value)" }

@@ -27,7 +27,10 @@ package struct OfflineRecoveryRun {
         _ stopped: StoppedBroker, source: CopyHolder?, acceptedMissing: Set<NodeID>,
         report: @escaping (String) throws -> Void
     ) {
-        (self.stopped, self.source, self.acceptedMissing, self.report) = (stopped, source, acceptedMissing, report)
+        self.stopped = stopped
+        self.source = source
+        self.acceptedMissing = acceptedMissing
+        self.report = report
     }
 
     package func run(_ exports: [BrokerExport], isDryRun: Bool) throws -> Outcome {

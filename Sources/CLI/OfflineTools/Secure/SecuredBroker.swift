@@ -88,7 +88,8 @@ package struct SecuredBroker {
     }
 
     private func instructions(_ folder: SecurityFolder, _ own: String, _ address: HostPort) -> String {
-        let (java, librdkafka) = (folder["client.properties"], folder["librdkafka.properties"])
+        let java = folder["client.properties"]
+        let librdkafka = folder["librdkafka.properties"]
         return """
             Start the broker. If \(broker) is another machine, first copy \(folder[own]) to the same place there.
                 martlet server --config \(folder[own])/server.properties

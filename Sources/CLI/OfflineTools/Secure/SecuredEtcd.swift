@@ -69,7 +69,8 @@ struct SecuredEtcd {
     }
 
     private var instructions: String {
-        let (member, authority) = (folder["etcd/member.pem"], folder["authority.pem"])
+        let member = folder["etcd/member.pem"]
+        let authority = folder["authority.pem"]
         return """
             Copy \(folder["etcd/*.pem"]) and \(authority) to /etc/etcd on etcd's machines, for the user etcd alone.
             Give all its URLs https://, and add to /etc/default/etcd:

@@ -20,7 +20,8 @@ package struct SecurityFolder {
     /// Makes the authority if there is none.
     init(data: String, authorityKey: String?) throws {
         path = SecurityFolder.path(in: data)
-        let (key, certificate) = (authorityKey ?? "\(path)/authority.key", "\(path)/authority.pem")
+        let key = authorityKey ?? "\(path)/authority.key"
+        let certificate = "\(path)/authority.pem"
         self.authorityKey = key
         guard access(certificate, F_OK) == 0 || access(key, F_OK) == 0 else {
             authority = try .authority(named: "Martlet authority \(SecurityFolder.secret().prefix(8))", days: 3_650)
@@ -104,7 +105,8 @@ package struct SecurityFolder {
     private static func write(_ text: String, to path: String) throws {
         let mask = umask(0o077)
         defer { umask(mask) }
-        let (files, draft) = (RealFileSystem(), "\(path).\(secret())")
+        let files = RealFileSystem()
+        let draft = "\(path).\(secret())"
         try files.createDirectory("/" + path.split(separator: "/").dropLast().joined(separator: "/"))
         let file = try files.open(draft, .replace)
         try file.writeAll(Array(text.utf8), at: 0)

@@ -20,7 +20,10 @@ package final class ShareConsumeRun: ShareConsumerDelegate {
         session: ClusterSession, group: String, topics: [String], type: AcknowledgeType, reason: String?, limit: Int?,
         output: RecordOutput
     ) {
-        (self.session, self.type, self.limit, self.output) = (session, type, limit ?? .max, output)
+        self.session = session
+        self.type = type
+        self.limit = limit ?? .max
+        self.output = output
         self.reason = reason
         consumer = ShareConsumer(client: session.client, group: group, topics: topics)
     }

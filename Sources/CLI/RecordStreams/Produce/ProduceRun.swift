@@ -190,7 +190,8 @@ package final class ProduceRun {
     private func delivered(_ line: Int, _ result: Result<RecordMetadata, ClientError>) {
         switch result {
         case .success(let metadata):
-            let (partition, offset) = (metadata.partition.partition, metadata.offset)
+            let partition = metadata.partition.partition
+            let offset = metadata.offset
             let earlier = places[partition] ?? (offset, offset)
             places[partition] = (min(earlier.first, offset), max(earlier.last, offset))
             if isTopicMissing { noteCreation() }

@@ -37,10 +37,13 @@ package final class ReplayRun {
         _ selection: RecordSelection, _ filter: RecordFilter, isolationLevel: IsolationLevel, to topic: String?,
         _ session: ClusterSession, completion: @escaping (Outcome) -> Void
     ) {
-        (self.session, self.completion, decoder) = (session, completion, filter.decoder)
+        self.session = session
+        self.completion = completion
+        decoder = filter.decoder
         search = RecordSearch(selection, filter, isolationLevel: isolationLevel, client: session.client)
         var configuration = ProducerConfiguration()
-        (configuration.maximumRequestSize, configuration.stopsAtFirstLoss) = (64 << 20, true)
+        configuration.maximumRequestSize = 64 << 20
+        configuration.stopsAtFirstLoss = true
         configuration.compression = RecordSearch.replayCompression
         target = topic.map { ($0, Producer(client: session.client, configuration: configuration)) }
         progress = ProgressLine(session: session, verb: "read")
@@ -49,7 +52,10 @@ package final class ReplayRun {
 
     /// The first interrupt lets the step end, so that it is known what is written. A second one ends the command.
     package func start() {
-        session.onInterrupt = { [self] in (outcome.status, session.onInterrupt) = (.interrupted, nil) }
+        session.onInterrupt = { [self] in
+            outcome.status = .interrupted
+            session.onInterrupt = nil
+        }
         step()
     }
 

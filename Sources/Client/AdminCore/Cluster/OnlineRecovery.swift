@@ -39,7 +39,10 @@ package struct OnlineRecovery {
 
     /// - Parameter from: the broker whose metadata is stored; nil for the one with the newest.
     package init(from: Int32?, isDryRun: Bool, client: Client, report: @escaping (Event) -> Void) {
-        (self.from, self.isDryRun, self.client, self.report) = (from, isDryRun, client, report)
+        self.from = from
+        self.isDryRun = isDryRun
+        self.client = client
+        self.report = report
     }
 
     package func start(completion: @escaping AdminCompletion<Outcome>) {

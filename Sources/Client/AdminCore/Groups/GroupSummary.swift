@@ -275,7 +275,8 @@ extension GroupAdmin {
             completion(Array(PartialList($0).problems.prefix(1)))
         }
         for (number, part) in parts.enumerated() {
-            let (node, timeout) = (groups[part[0]].coordinator, client.configuration.requestTimeout)
+            let node = groups[part[0]].coordinator
+            let timeout = client.configuration.requestTimeout
             client.attempt(request(part.map { groups[$0].name }), to: .node(node), timeout: timeout, versions: versions)
             { result in
                 let groupIndexes = Dictionary(part.map { (Name(groups[$0].name), $0) }) { first, _ in first }

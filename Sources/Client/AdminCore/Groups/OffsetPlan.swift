@@ -97,7 +97,8 @@ extension OffsetTarget {
     package func plan(_ bounds: [TopicPartition: OffsetBounds]) throws(OffsetPlanError) -> [OffsetMove] {
         var moves: [OffsetMove] = []
         for (partition, known) in bounds.sorted(by: { $0.key < $1.key }) {
-            let (wanted, to) = (try wanted(partition, known), try destination(partition, known))
+            let wanted = try wanted(partition, known)
+            let to = try destination(partition, known)
             moves.append(
                 OffsetMove(
                     partition: partition, from: known.committed, to: to, wanted: wanted == to ? nil : wanted,

@@ -57,7 +57,9 @@ package final class Reassignment {
         _ plan: ReassignmentPlan, client: Client, bytesPerSecond: Int64?, electsAll: Bool,
         follows: (TopicPartition) -> Bool
     ) {
-        (self.plan, self.client, self.bytesPerSecond) = (plan, client, bytesPerSecond)
+        self.plan = plan
+        self.client = client
+        self.bytesPerSecond = bytesPerSecond
         elections = electsAll ? plan.after.partitionsWithOtherLeader : []
         for (partition, state) in plan.after.partitions where state.isMoving && follows(partition) {
             followed[partition] = state.replicas
@@ -68,7 +70,8 @@ package final class Reassignment {
     package var isThrottled: Bool { bytesPerSecond != nil && !transfers.isEmpty && throttle != nil }
 
     package func start(report: @escaping (Event) -> Void, completion: @escaping AdminCompletion<Outcome>) {
-        (self.report, self.completion) = (report, completion)
+        self.report = report
+        self.completion = completion
         let moves = plan.moves
         for move in moves { followed[move.partition] = move.to }
         for (partition, replicas) in followed {

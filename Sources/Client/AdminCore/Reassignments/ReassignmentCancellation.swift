@@ -25,7 +25,9 @@ package struct ReassignmentCancellation {
 
     /// - Parameter topics: if empty, all partitions that are moving.
     package init(of topics: [PartitionSelection], client: Client, report: @escaping (Event) -> Void) {
-        (self.topics, self.client, self.report) = (topics, client, report)
+        self.topics = topics
+        self.client = client
+        self.report = report
     }
 
     package func start(completion: @escaping AdminCompletion<Outcome>) {

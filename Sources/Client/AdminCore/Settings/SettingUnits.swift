@@ -11,7 +11,8 @@ package enum SettingUnits {
     package static func expand(_ value: String, of name: String) -> String {
         let digits = value.prefix { $0.isASCII && $0.isNumber }
         guard let count = Int64(digits) else { return value }
-        let (unit, words) = (value[digits.endIndex...], name.split(separator: "."))
+        let unit = value[digits.endIndex...]
+        let words = name.split(separator: ".")
         if words.last == "ms" { return unit == "ms" ? "\(count)" : Instant.duration(value).map { "\($0)" } ?? value }
         let isSize =
             words.contains("bytes")

@@ -8,7 +8,10 @@ package struct PartitionSelection: Equatable, Sendable {
     /// Nil for all partitions.
     package let partitions: [Int32]?
 
-    package init(topic: String, partitions: [Int32]?) { (self.topic, self.partitions) = (topic, partitions) }
+    package init(topic: String, partitions: [Int32]?) {
+        self.topic = topic
+        self.partitions = partitions
+    }
 
     /// Nil if it names only a topic.
     package var namedPartitions: [TopicPartition]? { partitions?.map { TopicPartition(topic: topic, partition: $0) } }

@@ -57,9 +57,13 @@ extension TopicSummary {
     /// - Parameter rows: one for each broker.
     private init(_ rows: [DescribeUsageResponse.TopicUsage]) {
         let topic = rows[0]
-        (name, id, isInternal) = (topic.name, topic.topicId, topic.isInternal)
-        (partitionCount, replicationFactor) = (Int(topic.partitionCount), Int(topic.replicationFactor))
-        (underReplicated, offline) = (Int(topic.underReplicated), Int(topic.offline))
+        name = topic.name
+        id = topic.topicId
+        isInternal = topic.isInternal
+        partitionCount = Int(topic.partitionCount)
+        replicationFactor = Int(topic.replicationFactor)
+        underReplicated = Int(topic.underReplicated)
+        offline = Int(topic.offline)
         let isComplete = rows.sum(\.leaderCount) == topic.partitionCount
         size = isComplete ? rows.sum(\.leaderBytes) : nil
         records = isComplete ? rows.sum(\.leaderRecords) : nil
@@ -78,7 +82,10 @@ extension TopicSummary {
         topic: ClusterMetadata.Topic, bounds: [TopicPartition: Range<Int64>],
         sizes: [Int32: [TopicPartition: Int64]]
     ) {
-        (name, id, isInternal, partitionCount) = (topic.name, topic.id, topic.isInternal, topic.partitions.count)
+        name = topic.name
+        id = topic.id
+        isInternal = topic.isInternal
+        partitionCount = topic.partitions.count
         replicationFactor = topic.partitions.map(\.replicas.count).min() ?? 0
         underReplicated = topic.partitions.count { $0.inSyncReplicas.count < $0.replicas.count }
         offline = topic.partitions.count { $0.leader == nil }
@@ -91,7 +98,8 @@ extension TopicSummary {
         let known = extents.values.compactMap(\.size)
         size = known.count == partitionCount ? known.sum(\.self) : nil
         records = extents.count == partitionCount ? extents.values.sum(\.records) : nil
-        (rates, partitions) = (nil, extents)
+        rates = nil
+        partitions = extents
     }
 }
 

@@ -22,7 +22,8 @@ package struct ClusterActivity {
     private let time: MonotonicTime
 
     fileprivate init(_ list: PartialList<TopicSummary>, at time: MonotonicTime, after earlier: ClusterActivity?) {
-        (self.time, problems) = (time, list.problems)
+        self.time = time
+        problems = list.problems
         let before = Dictionary((earlier?.topics ?? []).map { ($0.summary.name, $0.summary) }) { first, _ in first }
         let seconds = Double((time - (earlier?.time ?? time)).nanoseconds) / 1e9
         func growth(_ topic: TopicSummary) -> Double? {

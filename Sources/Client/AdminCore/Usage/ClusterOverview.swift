@@ -12,7 +12,8 @@ package struct ClusterOverview {
     private let usages: [Int32: DescribeUsageResponse]
 
     init(_ brokers: [RegisteredBroker], _ usages: PartialList<BrokerUsage>) {
-        (self.brokers, problems) = (brokers, usages.problems)
+        self.brokers = brokers
+        problems = usages.problems
         self.usages = Dictionary(uniqueKeysWithValues: usages.items)
         topics = TopicSummary.all(in: usages.items)
     }

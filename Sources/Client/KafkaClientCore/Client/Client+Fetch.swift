@@ -15,7 +15,10 @@ package struct WantedRecords: Equatable {
     var lastFetchedEpoch: Int32 = -1
 
     package init(_ partition: TopicPartition, topicId: UUID, offset: Int64, leaderEpoch: Int32) {
-        (self.partition, self.topicId, self.offset, self.leaderEpoch) = (partition, topicId, offset, leaderEpoch)
+        self.partition = partition
+        self.topicId = topicId
+        self.offset = offset
+        self.leaderEpoch = leaderEpoch
     }
 }
 

@@ -22,7 +22,8 @@ extension Consumer {
         _ records: UnsafeRawBufferPointer, of partition: TopicPartition,
         _ partitionResponse: FetchResponseView.Partition
     ) {
-        (isInterrupted, fetchedBytes) = (false, records.count)
+        isInterrupted = false
+        fetchedBytes = records.count
         let isCommittedOnly = configuration.isolationLevel == .readCommitted
         let end = isCommittedOnly ? partitionResponse.header.lastStableOffset : partitionResponse.header.highWatermark
         var filter = AbortedTransactionFilter(

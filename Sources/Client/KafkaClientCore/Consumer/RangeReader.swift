@@ -52,8 +52,10 @@ public final class RangeReader: ConsumerDelegate {
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
         var configuration = ConsumerConfiguration()
-        (configuration.isolationLevel, configuration.offsetReset) = (isolationLevel, .earliest)
-        (configuration.partitionMaximumBytes, configuration.maximumBytes) = (fetchBytes, max(2 * fetchBytes, 1 << 20))
+        configuration.isolationLevel = isolationLevel
+        configuration.offsetReset = .earliest
+        configuration.partitionMaximumBytes = fetchBytes
+        configuration.maximumBytes = max(2 * fetchBytes, 1 << 20)
         consumer = Consumer(client: client, configuration: configuration)
         rest = ranges.mapValues(\.offsets).filter { !$0.value.isEmpty }
         self.visit = visit

@@ -22,7 +22,8 @@ final class ConsumerMember: GroupMember {
         self.configuration = configuration
         topics = configuration.topics
         membership = ConsumerMembership(id: "\(UUID.random(using: &client.generator))")
-        (lastResponse, backoff) = (client.loop.now, client.configuration.backoff)
+        lastResponse = client.loop.now
+        backoff = client.configuration.backoff
     }
 
     var identity: MemberIdentity {

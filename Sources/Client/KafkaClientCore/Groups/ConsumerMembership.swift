@@ -26,7 +26,8 @@ struct ConsumerMembership {
 
     /// Applies a response without an error.
     mutating func handle(_ response: ConsumerGroupHeartbeatResponse) {
-        (id, epoch) = (response.memberId ?? id, response.memberEpoch)
+        id = response.memberId ?? id
+        epoch = response.memberEpoch
         guard let assignment = response.assignment else { return }
         target = Set(
             assignment.topicPartitions.flatMap { topic in
@@ -53,7 +54,10 @@ struct ConsumerMembership {
     /// The coordinator has removed the member, or will have.
     mutating func lose() -> MembershipChange? {
         guard epoch > 0 else { return nil }
-        (epoch, target, owned, releasing) = (0, [], [:], [])
+        epoch = 0
+        target = []
+        owned = [:]
+        releasing = []
         return .lost
     }
 

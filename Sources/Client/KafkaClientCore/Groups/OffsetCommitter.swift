@@ -33,7 +33,10 @@ final class OffsetCommitter {
     /// Whether the coordinator has not known a topic of the present commit.
     private var hasUnknownTopic = false
 
-    init(client: Client, member: any GroupMember) { (self.client, self.member) = (client, member) }
+    init(client: Client, member: any GroupMember) {
+        self.client = client
+        self.member = member
+    }
 
     var isIdle: Bool { !isCommitting && queue.isEmpty }
 
@@ -94,7 +97,8 @@ final class OffsetCommitter {
 
     private func startNext() {
         guard !isCommitting, let commit = queue.popFirst() else { return }
-        (isCommitting, hasUnknownTopic) = (true, false)
+        isCommitting = true
+        hasUnknownTopic = false
         client.retrying(timeout: commit.deadline - client.loop.now, round: { self.attempt(commit, $0) }) {
             [self] result in
             let isStored = (try? result.get()) != nil

@@ -16,7 +16,10 @@ final class ShareGroupMember {
     private var onChange: ((ClientError?) -> Void)?
 
     init(client: Client, group: String, topics: [String]) {
-        (self.client, self.group, self.topics, backoff) = (client, group, topics, client.configuration.backoff)
+        self.client = client
+        self.group = group
+        self.topics = topics
+        backoff = client.configuration.backoff
         id = "\(UUID.random(using: &client.generator))"
     }
 
@@ -27,7 +30,8 @@ final class ShareGroupMember {
     }
 
     func leave(completion: @escaping () -> Void) {
-        (epoch, onChange) = (-1, nil)
+        epoch = -1
+        onChange = nil
         send { _ in completion() }
     }
 

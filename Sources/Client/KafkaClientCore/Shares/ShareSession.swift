@@ -10,16 +10,21 @@ final class ShareSession {
 
     private let node: Int32
     private var backoff: Backoff
-    private var (number, epoch) = (0, ShareSessionEpoch.initial)
+    private var number = 0
+    private var epoch = ShareSessionEpoch.initial
     private var partitions: Set<TopicIDPartition> = []
     private var held: [TopicIDPartition: Set<Int64>] = [:]
-    private var (unsent, sent) = (Acknowledgements(), Acknowledgements())
+    private var unsent = Acknowledgements()
+    private var sent = Acknowledgements()
     /// Those that wait for `unsent`, and for `sent`.
     private var waiters: (unsent: [() -> Void], sent: [() -> Void]) = ([], [])
     private var isBusy = false
     private var onClose: (() -> Void)?
 
-    init(node: Int32, backoff: Backoff) { (self.node, self.backoff) = (node, backoff) }
+    init(node: Int32, backoff: Backoff) {
+        self.node = node
+        self.backoff = backoff
+    }
 
     /// - Returns: false if the record is of an earlier session.
     func add(_ type: AcknowledgeType, _ receipt: ShareReceipt, reason: String?) -> Bool {
@@ -85,9 +90,10 @@ final class ShareSession {
         var request = ShareFetchRequest(
             group: consumer.member.group, member: consumer.member.id, adding: wanted.subtracting(partitions), sent)
         request.forget(partitions.union(sent.partitions).subtracting(wanted))
-        (request.shareSessionEpoch, request.maxWaitMs, request.maxRecords, request.batchSize) = (
-            epoch, Self.fetchWaitMs, consumer.demand, consumer.demand
-        )
+        request.shareSessionEpoch = epoch
+        request.maxWaitMs = Self.fetchWaitMs
+        request.maxRecords = consumer.demand
+        request.batchSize = consumer.demand
         partitions = wanted
         let fetchedAt = consumer.client.loop.now
         let timeout = consumer.client.configuration.requestTimeout + .milliseconds(Int64(Self.fetchWaitMs))
@@ -170,7 +176,11 @@ final class ShareSession {
     }
 
     private func restart() {
-        (number, epoch, partitions, held, unsent) = (number + 1, ShareSessionEpoch.initial, [], [:], Acknowledgements())
+        number = number + 1
+        epoch = ShareSessionEpoch.initial
+        partitions = []
+        held = [:]
+        unsent = Acknowledgements()
         waiters = ([], waiters.sent + waiters.unsent)
     }
 

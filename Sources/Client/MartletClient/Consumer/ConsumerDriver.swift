@@ -335,7 +335,11 @@ extension ConsumerDriver: GroupConsumerDelegate {
         if let position { finishChunk(of: partition, at: position) }
         builder = nil
         queue.withLock {
-            $0.append(KafkaError(error).with { ($0.partition, $0.offset) = (TopicPartition(partition), position) })
+            $0.append(
+                KafkaError(error).with {
+                    $0.partition = TopicPartition(partition)
+                    $0.offset = position
+                })
         }
     }
 

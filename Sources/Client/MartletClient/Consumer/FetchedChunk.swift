@@ -96,7 +96,9 @@ final class FetchedChunk: Sendable {
         _ partition: CorePartition, _ entries: [Entry], _ bytes: [UInt8], _ pool: Shared<BufferPool>?,
         end: CoreLogPosition, size: Int
     ) {
-        (self.partition, self.entries, self.bytes) = (partition, entries, bytes)
+        self.partition = partition
+        self.entries = entries
+        self.bytes = bytes
         self.pool = pool
         self.end = end
         self.size = size

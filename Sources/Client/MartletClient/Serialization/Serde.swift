@@ -128,7 +128,8 @@ extension Serde<Int64> {
 extension Serde where Value: Codable {
     /// JSON without a schema. By default dates are in RFC 3339, and members are sorted, so that equal keys have equal bytes.
     public static func json(_: Value.Type, encoder: JSONEncoder? = nil, decoder: JSONDecoder? = nil) -> Self {
-        let (encoder, decoder) = (encoder ?? .standard(), decoder ?? .standard())
+        let encoder = encoder ?? .standard()
+        let decoder = decoder ?? .standard()
         return Self(
             encode: { value, _ in Array(try encoder.encode(value)) },
             decode: { bytes, _ in try decoder.decode(Value.self, from: Data(bytes)) })

@@ -3,7 +3,10 @@ public struct Header: Hashable, Sendable {
     public var key: String
     public var value: [UInt8]?
 
-    public init(_ key: String, _ value: [UInt8]?) { (self.key, self.value) = (key, value) }
+    public init(_ key: String, _ value: [UInt8]?) {
+        self.key = key
+        self.value = value
+    }
 
     /// A header with text in UTF-8.
     public init(_ key: String, _ text: String) { self.init(key, Array(text.utf8)) }

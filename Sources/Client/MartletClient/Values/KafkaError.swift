@@ -69,7 +69,8 @@ public struct KafkaError: LocalizedError, Equatable, Sendable, CustomStringConve
 
     /// For a ``Serde`` of your own, and for tests of error handling.
     public init(_ code: Code, _ message: String) {
-        (self.code, self.message) = (code, message)
+        self.code = code
+        self.message = message
         isRetriable = code == .unavailable || code == .transactionAborted
     }
 

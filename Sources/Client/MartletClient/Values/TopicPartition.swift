@@ -7,7 +7,10 @@ public struct TopicPartition: Hashable, Comparable, Sendable, CustomStringConver
     public var topic: String
     public var partition: Int
 
-    public init(_ topic: String, _ partition: Int) { (self.topic, self.partition) = (topic, partition) }
+    public init(_ topic: String, _ partition: Int) {
+        self.topic = topic
+        self.partition = partition
+    }
 
     package init(_ core: CorePartition) { self.init(core.topic, Int(core.partition)) }
 

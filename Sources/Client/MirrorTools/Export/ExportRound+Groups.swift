@@ -59,7 +59,8 @@ extension ExportRound {
             next(.success(()))
         }
         export.target.committedOffsets(of: group) { [self] result in
-            let (ledger, now) = (export.ledgers[group] ?? OffsetLedger(), export.eventLoop.now)
+            let ledger = export.ledgers[group] ?? OffsetLedger()
+            let now = export.eventLoop.now
             let due = result.map { present in
                 offsets.filter {
                     ledger.isDue(

@@ -36,7 +36,9 @@ final class ExportRound {
     private var completion: ((Result<Bool, ExportTrouble>) -> Void)?
 
     init(_ export: MirrorExport, _ exporter: RecordExporter, stored: [TopicPartition: OffsetTable]?) {
-        (self.export, self.exporter, self.stored) = (export, exporter, stored)
+        self.export = export
+        self.exporter = exporter
+        self.stored = stored
         outOfRange = Set(exporter.exports.filter(\.value.isOutOfRange).keys)
     }
 

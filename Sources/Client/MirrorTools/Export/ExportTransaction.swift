@@ -18,7 +18,10 @@ final class ExportTransaction {
     private var trouble: ExportTrouble?
 
     init(_ producer: Producer, journal: String, on eventLoop: EventLoop) {
-        (self.producer, self.journal, self.eventLoop, begunAt) = (producer, journal, eventLoop, eventLoop.now)
+        self.producer = producer
+        self.journal = journal
+        self.eventLoop = eventLoop
+        begunAt = eventLoop.now
     }
 
     /// - Parameter completion: is given nil after the commit.

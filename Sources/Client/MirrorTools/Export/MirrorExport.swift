@@ -47,8 +47,12 @@ package final class MirrorExport {
         _ mirror: NewMirror, from source: Client, untilEnd: Bool, _ session: MirrorSession,
         completion: @escaping (Summary) -> Void
     ) {
-        (name, settings, journalName) = (mirror.name, mirror.settings, ExportJournal.name(of: mirror.name))
-        (self.source, self.untilEnd, self.session) = (source, untilEnd, session)
+        name = mirror.name
+        settings = mirror.settings
+        journalName = ExportJournal.name(of: mirror.name)
+        self.source = source
+        self.untilEnd = untilEnd
+        self.session = session
         self.completion = completion
     }
 
@@ -105,9 +109,12 @@ package final class MirrorExport {
         timer = eventLoop.schedule(after: wait) { [self] in
             timer = nil
             let next = ExportRound(self, exporter ?? RecordExporter(self), stored: round?.stored)
-            (exporter, round) = (next.exporter, next)
+            exporter = next.exporter
+            round = next
             // The last round translates offsets by tables that were complete before it began.
-            let (wasAtGoal, count, began) = (isAtGoal, next.exporter.exports.count, eventLoop.now)
+            let wasAtGoal = isAtGoal
+            let count = next.exporter.exports.count
+            let began = eventLoop.now
             next.run { [self] in
                 finished($0, isLast: wasAtGoal && exporter?.exports.count == count, took: eventLoop.now - began)
             }
@@ -151,7 +158,8 @@ package final class MirrorExport {
         case .doubt(let reason):
             problem = "\(reason); going on from the last commit"
             exporter?.close()
-            (exporter, round) = (nil, nil)
+            exporter = nil
+            round = nil
         case .source(let error): return end { [self] in session.fail(.source(error)) }
         case .target(let error): return end { [self] in session.fail(.target(error)) }
         case .refusal(let reason, let advice): return end { [self] in session.refuse(reason, advice: advice) }

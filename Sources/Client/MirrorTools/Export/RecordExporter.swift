@@ -60,10 +60,14 @@ final class RecordExporter: ConsumerDelegate {
         reading.partitionMaximumBytes = Int32(min(fullBytes, 2 << 20))
         consumer = Consumer(client: export.source, configuration: reading)
         var writing = ProducerConfiguration()
-        (writing.transactionalId, writing.stopsAtFirstLoss, writing.compression) = (export.journalName, true, .lz4)
-        (writing.batchSize, writing.maximumRequestSize) = (256 << 10, reading.maximumDecompressedBytes)
+        writing.transactionalId = export.journalName
+        writing.stopsAtFirstLoss = true
+        writing.compression = .lz4
+        writing.batchSize = 256 << 10
+        writing.maximumRequestSize = reading.maximumDecompressedBytes
         producer = Producer(client: export.target, configuration: writing)
-        (begunAt, allowedAt) = (export.eventLoop.now, export.eventLoop.now)
+        begunAt = export.eventLoop.now
+        allowedAt = export.eventLoop.now
         consumer.delegate = self
     }
 
@@ -175,7 +179,9 @@ final class RecordExporter: ConsumerDelegate {
             exports[partition]?.waiting = []
         }
         let bytes = waitingBytes
-        (moved, waitingBytes, begunAt) = ([], 0, export.eventLoop.now)
+        moved = []
+        waitingBytes = 0
+        begunAt = export.eventLoop.now
         if let rate = export.settings.bytesPerSecond { allowedAt = begunAt + .microseconds(bytes * 1_000_000 / rate) }
         for partition in exports.keys { consumer.resume(partition) }
         let next = ExportTransaction(producer, journal: export.journalName, on: export.eventLoop)

@@ -80,7 +80,8 @@ final class PartitionCheck {
             comparison.finish()
             return nil
         }
-        (readsLaterRecords, rest[.source]) = (true, laterStart..<Int64.max)
+        readsLaterRecords = true
+        rest[.source] = laterStart..<Int64.max
         return laterStart
     }
 

@@ -31,7 +31,10 @@ final class Verification: ConsumerDelegate {
     private var completion: (() -> Void)?
 
     init(_ checks: [PartitionCheck], source: Client, rate: Int64?, _ session: MirrorSession) {
-        (self.session, self.rate, upcoming, allowedAt) = (session, rate, checks[...], session.eventLoop.now)
+        self.session = session
+        self.rate = rate
+        upcoming = checks[...]
+        allowedAt = session.eventLoop.now
         session.report(.readingBegan)
         var configuration = ConsumerConfiguration()
         configuration.isolationLevel = .readCommitted
@@ -81,7 +84,10 @@ final class Verification: ConsumerDelegate {
         let side = side(of: consumer)
         guard let check = running[side]?[partition] else { return }
         check.receive(record, from: side)
-        if side == .source { (records, unchargedBytes) = (records + 1, unchargedBytes + Int64(record.size)) }
+        if side == .source {
+            records = records + 1
+            unchargedBytes = unchargedBytes + Int64(record.size)
+        }
         if check.comparison.backlog(of: side) >= Verification.maximumBacklog {
             self.consumer(consumer, reached: record.offset &+ 1, end: .max, of: partition)
         }

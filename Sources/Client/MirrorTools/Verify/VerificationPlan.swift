@@ -52,7 +52,9 @@ package final class VerificationPlan {
     private var reading: JournalReading?
 
     package init(_ request: Request, _ session: MirrorSession, completion: @escaping (VerificationReport) -> Void) {
-        (self.request, self.session, self.completion) = (request, session, completion)
+        self.request = request
+        self.session = session
+        self.completion = completion
     }
 
     package func start() {

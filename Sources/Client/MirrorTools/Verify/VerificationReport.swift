@@ -23,7 +23,8 @@ package struct VerificationReport {
         var table = TextTable(["partition", "up to", "equal", "retention", "compaction", "different"], overflow: .wrap)
         var lines: [String] = []
         for check in checks {
-            let (name, outcome) = (check.mirrored.name, check.comparison.outcome)
+            let name = check.mirrored.name
+            let outcome = check.comparison.outcome
             let counts = [outcome.equal, outcome.retention, outcome.compaction, outcome.different]
             table.append(["\(name)", "\(check.offsets.upperBound)"] + counts.map { "\($0)" })
             lines += outcome.examples.map { "\(name): offset \($0.offset) \($0.finding)" }

@@ -15,7 +15,8 @@ package struct AccessExplanation {
         _ requester: Requester, _ operation: AclOperation, _ resource: Resource, by authorizer: Authorizer,
         isEnforced: Bool
     ) {
-        (ruling, self.isEnforced) = (authorizer.decide(requester, operation, resource), isEnforced)
+        ruling = authorizer.decide(requester, operation, resource)
+        self.isEnforced = isEnforced
         let guarded = resource.topicOfSubject ?? resource
         let rule = AclBinding(.allow, requester.principal, operation, ResourcePattern(guarded.type, guarded.name))
         missing = ruling == .nothingAllows ? rule : nil

@@ -24,7 +24,9 @@ package final class ClusterExamination {
 
     /// - Parameter configuration: for the clients of single brokers.
     package init(client: Client, configuration: ClientConfiguration) {
-        (self.client, loop, self.configuration) = (client, client.loop, configuration)
+        self.client = client
+        loop = client.loop
+        self.configuration = configuration
         facts = ClusterFacts(bootstrap: configuration.bootstrapServers)
     }
 
@@ -132,7 +134,8 @@ package final class ClusterExamination {
     }
 
     private func queryTime() {
-        let (sentAt, sentTime) = (MonotonicTime.current(), loop.wallTime.timestamp)
+        let sentAt = MonotonicTime.current()
+        let sentTime = loop.wallTime.timestamp
         client.admin.cluster.controllerTime { result in
             if case .success(let response?) = result {
                 let half = (MonotonicTime.current() - sentAt).milliseconds / 2

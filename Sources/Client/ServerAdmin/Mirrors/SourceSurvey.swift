@@ -80,7 +80,8 @@ public struct SourceSurvey {
         client.admin.groups.list { [weak client] listed in
             guard case .success(let all) = listed else { return completion(listed.map { _ in [:] }) }
             var rest = Set(all.filter { $0.type?.lowercased() != "share" }.map(\.name).filter(groups.matches))
-            var (found, count) = ([String: Result<[TopicPartition: GroupOffset], ClientError>](), rest.count)
+            var found = [String: Result<[TopicPartition: GroupOffset], ClientError>]()
+            var count = rest.count
             func queryNext() {
                 guard let group = rest.popFirst() else { return }
                 client?.committedOffsets(of: group) { result in

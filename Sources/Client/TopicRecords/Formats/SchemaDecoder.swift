@@ -39,7 +39,8 @@ package final class SchemaDecoder {
 
     /// - Parameter maximumBytes: larger parts are mismatches, and so are those whose JSON would be many times as large.
     package init(_ client: RegistryClient, maximumBytes: Int = .max) {
-        (self.client, self.maximumBytes) = (client, maximumBytes)
+        self.client = client
+        self.maximumBytes = maximumBytes
     }
 
     /// Returns nil if the part names no schema, or does not fit it.
@@ -91,7 +92,11 @@ package final class SchemaDecoder {
         SchemaType, any ParsedSchema
     ) {
         if let known = schemas[identifier] { return try known.get() }
-        if cachedBytes > Self.maximumCachedBytes { (schemas, mismatched, cachedBytes) = ([:], [], 0) }
+        if cachedBytes > Self.maximumCachedBytes {
+            schemas = [:]
+            mismatched = []
+            cachedBytes = 0
+        }
         do {
             let response = try client.content(identifier, subject: subject())
             let content = try SchemaContent(response)

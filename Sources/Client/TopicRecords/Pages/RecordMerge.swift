@@ -32,7 +32,9 @@ package struct RecordMerge {
 
     /// - Parameter maximumBytes: the record that exceeds it is the last.
     package init(_ ranges: OffsetRanges, _ order: Order, limit: Int, maximumBytes: Int = .max) {
-        (self.order, self.limit, bytesLeft) = (order, limit, maximumBytes)
+        self.order = order
+        self.limit = limit
+        bytesLeft = maximumBytes
         let window = min(Int64(limit / max(ranges.count, 1)), Self.maximumWindow) + 1
         sources = ranges.sorted { $0.key < $1.key }.map { Source(partition: $0, unread: $1, window: window) }
     }
@@ -68,7 +70,8 @@ package struct RecordMerge {
     mutating func choose() {
         for index in sources.indices {
             guard var read = window(of: sources[index]) else { continue }
-            let (entries, unread) = (found.removeValue(forKey: sources[index].partition) ?? [], sources[index].unread)
+            let entries = found.removeValue(forKey: sources[index].partition) ?? []
+            let unread = sources[index].unread
             if entries.count >= limit, let first = entries.first, let last = entries.last {
                 read = first.offset..<last.offset + 1
             }
@@ -98,7 +101,8 @@ package struct RecordMerge {
     /// nil unless the source has to be read before the next choice.
     private func window(of source: Source) -> Range<Int64>? {
         guard source.candidates.isEmpty, !source.unread.isEmpty else { return nil }
-        let (start, end) = (source.unread.lowerBound, source.unread.upperBound)
+        let start = source.unread.lowerBound
+        let end = source.unread.upperBound
         let size = min(source.window, end - start)
         return order == .oldest ? start..<start + size : end - size..<end
     }

@@ -34,7 +34,9 @@ package final class RecordSearch {
     private var deadline = MonotonicTime.distantFuture
 
     package init(_ selection: RecordSelection, _ filter: RecordFilter, isolationLevel: IsolationLevel, client: Client) {
-        (self.filter, self.isolationLevel, self.client) = (filter, isolationLevel, client)
+        self.filter = filter
+        self.isolationLevel = isolationLevel
+        self.client = client
         coverage = Coverage(rest: selection)
         coverage.rest.ranges = filter.narrow(selection.ranges).filter { !$0.value.isEmpty }
     }

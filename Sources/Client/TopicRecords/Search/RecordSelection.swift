@@ -19,7 +19,10 @@ package struct RecordSelection: Equatable, Sendable {
     package private(set) var heldBack = OffsetRanges()
 
     package init(topic: String, topicID: UUID, ranges: OffsetRanges, unavailable: [Int32]) {
-        (self.topic, self.topicID, self.ranges, self.unavailable) = (topic, topicID, ranges, unavailable)
+        self.topic = topic
+        self.topicID = topicID
+        self.ranges = ranges
+        self.unavailable = unavailable
     }
 
     /// Takes the epochs of the present leaders, which have just been asked for the ranges.
@@ -68,7 +71,8 @@ package struct RecordSelection: Equatable, Sendable {
                 of: ranges.keys, at: position, isolationLevel: isolationLevel, completion: found)
         }
         let found = orFail(completion) { (partitions: [TopicPartition]) in
-            let (topic, cluster) = (selection.topic, client.metadata)
+            let topic = selection.topic
+            let cluster = client.metadata
             let unavailable = partitions.filter { cluster.leader(of: $0) == nil }.map(\.partition)
             let available = partitions.filter { cluster.leader(of: $0) != nil }
             func select(highWatermarks: [TopicPartition: Int64]) {

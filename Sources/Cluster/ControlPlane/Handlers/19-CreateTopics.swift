@@ -26,7 +26,10 @@ enum CreateTopicsHandler {
             } amend: { [access = context.access] response in
                 for (index, row) in response.topics.enumerated()
                 where row.errorCode == .none && !access.sees(.describeConfigs, on: .topic(row.name)) {
-                    response.topics[index] = Row(nil) { ($0.name, $0.topicId) = (row.name, row.topicId) }
+                    response.topics[index] = Row(nil) {
+                        $0.name = row.name
+                        $0.topicId = row.topicId
+                    }
                     response.topics[index].topicConfigErrorCode = .topicAuthorizationFailed
                 }
                 response.topics += refused

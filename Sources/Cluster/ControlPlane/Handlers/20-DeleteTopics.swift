@@ -21,7 +21,8 @@ enum DeleteTopicsHandler {
                 if let name = row.name { refusal(of: name, context) } else { refusal(of: row.topicId, context) }
             } completion: { topics, refusedTopics in
                 var allowed = body
-                (allowed.topicNames, allowed.topics) = (names, topics)
+                allowed.topicNames = names
+                allowed.topics = topics
                 context.decide(within: limit) { [allowed, version = context.version] controller, _, permits in
                     controller.deleteTopics(allowed, version: version, permits: permits)
                 } amend: {
@@ -46,11 +47,15 @@ enum DeleteTopicsHandler {
         guard context.session.identity.isRestricted, !id.isZero else { return nil }
         // The controller may know the topic already, and would delete it unchecked.
         guard let name = context.topics[id]?.name else {
-            return Row(ControllerError(.unknownTopicId, nil)) { ($0.name, $0.topicId) = (nil, id) }
+            return Row(ControllerError(.unknownTopicId, nil)) {
+                $0.name = nil
+                $0.topicId = id
+            }
         }
         if context.may(.delete, on: .topic(name), orOnCluster: .delete) { return nil }
         return Row(.denied(.delete, on: .topic(name))) {
-            ($0.name, $0.topicId) = (context.sees(.describe, on: .topic(name)) ? name : nil, id)
+            $0.name = context.sees(.describe, on: .topic(name)) ? name : nil
+            $0.topicId = id
         }
     }
 }

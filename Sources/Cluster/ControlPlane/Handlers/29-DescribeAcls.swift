@@ -13,7 +13,8 @@ enum DescribeAclsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(DescribeAclsRequest.self)
         if let denial = context.denialOfAcls(.describe) { return context.respond(DescribeAclsResponse(denial)) }
-        let (environment, pool) = (context.shard.environment, context.view.context.searches)
+        let environment = context.shard.environment
+        let pool = context.view.context.searches
         if body.suggested, !environment.access.isObserving {
             let message = "Broker \(context.view.nodeID) observes nothing without martlet.authorizer.mode=observe."
             return context.respond(DescribeAclsResponse(ControllerError(.invalidRequest, message)))

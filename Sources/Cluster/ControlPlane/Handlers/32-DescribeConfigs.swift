@@ -60,7 +60,9 @@ enum DescribeConfigsHandler {
     private static func settings(
         of resource: Resource, context: RequestContext, live: LiveSettings, isWanted: (String) -> Bool
     ) throws(ControllerError) -> [SettingDescription] {
-        let (image, name, node) = (context.image, resource.resourceName, context.view.nodeID)
+        let image = context.image
+        let name = resource.resourceName
+        let node = context.view.nodeID
         if let denial = context.denial(of: .describeConfigs, on: .init(configured: resource.resourceType, name)) {
             throw denial
         }

@@ -11,15 +11,21 @@ import MartletRuntime
 enum CreateDelegationTokenHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(CreateDelegationTokenRequest.self, maximumElements: RequestLimits.settings)
-        let (requester, name) = (context.principal, Name(body.ownerPrincipalName ?? ""))
+        let requester = context.principal
+        let name = Name(body.ownerPrincipalName ?? "")
         let owner = name.isEmpty ? requester : Principal(type: Name(body.ownerPrincipalType ?? ""), name: name)
         let renewers = body.renewers.map { Principal(type: Name($0.principalType), name: Name($0.principalName)) }
         let fitToVersion = { [version = context.version] (response: inout CreateDelegationTokenResponse) in
-            if version < 3 { (response.tokenRequesterPrincipalType, response.tokenRequesterPrincipalName) = ("", "") }
+            if version < 3 {
+                response.tokenRequesterPrincipalType = ""
+                response.tokenRequesterPrincipalName = ""
+            }
         }
         func refuse(_ error: ErrorCode) {
             var response = CreateDelegationTokenResponse(error, owner: owner, requester: requester)
-            (response.issueTimestampMs, response.expiryTimestampMs, response.maxTimestampMs) = (-1, -1, -1)
+            response.issueTimestampMs = -1
+            response.expiryTimestampMs = -1
+            response.maxTimestampMs = -1
             fitToVersion(&response)
             context.respond(response)
         }

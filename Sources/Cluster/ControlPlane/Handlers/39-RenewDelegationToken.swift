@@ -11,7 +11,8 @@ enum RenewDelegationTokenHandler {
         guard context.session.identity.login.mayManageTokens else {
             return context.respond(RenewDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
         }
-        let (principal, now) = (context.principal, context.shard.loop.wallTime)
+        let principal = context.principal
+        let now = context.shard.loop.wallTime
         context.decide { controller, _ in controller.renewDelegationToken(body, by: principal, now: now) }
     }
 }

@@ -49,7 +49,8 @@ enum DescribeDelegationTokenHandler {
             row.tokenRequesterPrincipalName = token.requester.name.text
         }
         row.issueTimestamp = token.issuedMs
-        (row.expiryTimestamp, row.maxTimestamp) = (token.expiryMs, token.latestExpiryMs)
+        row.expiryTimestamp = token.expiryMs
+        row.maxTimestamp = token.latestExpiryMs
         row.renewers = token.renewers.map { principal in
             Response.DescribedDelegationTokenRenewer(
                 principalType: principal.type.text, principalName: principal.name.text)

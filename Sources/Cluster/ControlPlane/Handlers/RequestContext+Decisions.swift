@@ -30,7 +30,8 @@ extension RequestContext {
             ControllerResult<Response>,
         amend: @escaping (inout Response) -> Void = { _ in }
     ) {
-        let (session, reply) = (session, reply)
+        let session = session
+        let reply = reply
         session.beginBusy()
         let audit = access.changeAuditor(request.key, request: request.number)
         shard.controllerChannel.decide(within: limit, decision) { response, change in

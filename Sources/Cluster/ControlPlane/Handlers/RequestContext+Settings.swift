@@ -17,7 +17,10 @@ extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: Settings
 
 extension SettingsRow where Self: Outcome {
     init(_ error: ControllerError?, for row: some SettingsRow) {
-        self.init(error) { ($0.resourceType, $0.resourceName) = (row.resourceType, row.resourceName) }
+        self.init(error) {
+            $0.resourceType = row.resourceType
+            $0.resourceName = row.resourceName
+        }
     }
 }
 

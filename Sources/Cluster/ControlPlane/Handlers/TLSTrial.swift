@@ -22,7 +22,8 @@ struct TLSTrial: Sendable {
     static func outcome(
         for context: RequestContext, types: [Int8], records: @escaping @Sendable (Controller) -> [MetadataRecord]
     ) -> TLSTrial? {
-        let (view, session) = (context.view, context.session)
+        let view = context.view
+        let session = context.session
         switch session.tlsTrial.take() {
         case .success?: return TLSTrial(node: view.nodeID)
         case .failure(let problem)?: return TLSTrial(node: view.nodeID, problem: problem)
@@ -32,7 +33,8 @@ struct TLSTrial: Sendable {
         let listeners = view.configurationAtStart.tlsListeners
         guard !listeners.isEmpty, types.contains(ConfigurationResource.Kind.broker.rawValue) else { return passed }
         let controller = Controller(configuration: view.configurationAtStart, image: view.image)
-        let (settings, resume) = (view.liveSettings, session.postpone())
+        let settings = view.liveSettings
+        let resume = session.postpone()
         session.environment.loop.run(
             on: view.pool, job: { passed.trying(records(controller), over: settings, on: listeners) }
         ) { outcome in

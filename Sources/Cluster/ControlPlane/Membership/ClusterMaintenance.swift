@@ -141,7 +141,8 @@ final class ClusterMaintenance {
     }
 
     private func upkeep() {
-        let (image, now) = (image(), loop.now)
+        let image = image()
+        let now = loop.now
         // A broker that replicates from others but is unreachable itself must not become a leader.
         let balances = now - lastBalance >= .milliseconds(context.configuration.leaderBalanceInterval) && reachesAll()
         if balances { lastBalance = now }

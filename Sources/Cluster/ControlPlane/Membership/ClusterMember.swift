@@ -35,7 +35,8 @@ final class ClusterMember {
         self.context = context
         self.loop = loop
         self.store = store
-        let (etcd, keys) = (store.etcd, LivenessKeys(prefix: store.prefix))
+        let etcd = store.etcd
+        let keys = LivenessKeys(prefix: store.prefix)
         let lease = OwnLease(
             etcd, EventLoopTimers(loop), key: keys.alive(context.nodeID),
             value: Array(context.incarnationID.description.utf8))

@@ -76,7 +76,8 @@ final class Membership {
 
     /// Lets a broker serve on that was alone until now.
     func goOn(_ registration: BrokerRegistrationRecord, completion: @escaping (StartupError?) -> Void) {
-        (endpoints, epoch) = (registration.endpoints, registration.brokerEpoch)
+        endpoints = registration.endpoints
+        epoch = registration.brokerEpoch
         joined = completion
         hasServed = true
         state = .joining
@@ -112,7 +113,8 @@ final class Membership {
         registration.isPreviousAlive = isPreviousAlive
         // A broker that was fenced while it was running has lost nothing.
         if !hasServed {
-            (registration.keepsReplicas, registration.keepsSyncedReplicas) = (kept.complete, kept.synced)
+            registration.keepsReplicas = kept.complete
+            registration.keepsSyncedReplicas = kept.synced
             registration.lostReplicas = kept.lost
             registration.needsOtherLeaders = !context.configuration.acceptsLostDirectories
         }

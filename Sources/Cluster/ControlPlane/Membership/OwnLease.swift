@@ -65,7 +65,8 @@ final class OwnLease {
         etcd.run(EtcdTransaction([.put(key: key, value: value, lease: lease)])) { [self] result in
             guard state == .beginning else { return etcd.endLease(lease) }
             guard case .success = result else { return again(after: OwnLease.pause) { $0.begin() } }
-            (state, id) = (.held, lease)
+            state = .held
+            id = lease
             let waiting = waiting
             self.waiting = []
             for completion in waiting { completion() }

@@ -139,7 +139,9 @@ extension PeerLink: ClientLinkHandler {
 
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
         if let response = PeerView(response: UnsafeRawBufferPointer(frame)) {
-            (view, losses, refusal) = (response, 0, nil)
+            view = response
+            losses = 0
+            refusal = nil
         }
     }
 
@@ -155,7 +157,8 @@ extension PeerLink: ClientLinkHandler {
                 "there is no secure connection to another broker",
                 metadata: ["broker": .init(peer.id.rawValue), "address": "\(peer.address)", "reason": "\(reason)"])
         }
-        (connection, refusal) = (nil, reason)
+        connection = nil
+        refusal = reason
         handle(.failed)
     }
 }

@@ -29,7 +29,8 @@ final class VolumeReplacement {
         """
     private static let checkInterval = Interval.milliseconds(200)
     /// In checks. The first report leaves the other brokers time to respond.
-    private static let (firstReport, reportInterval) = (5, 150)
+    private static let firstReport = 5
+    private static let reportInterval = 150
     private static let namedPartitions = 50
 
     private let context: BrokerContext
@@ -41,7 +42,9 @@ final class VolumeReplacement {
     private var reported: [TopicPartition] = []
 
     init(context: BrokerContext, loop: EventLoop, follower: MetadataFollower) {
-        (self.context, self.loop, self.follower) = (context, loop, follower)
+        self.context = context
+        self.loop = loop
+        self.follower = follower
         securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.resolvers)
     }
 
@@ -86,7 +89,8 @@ struct ReplacementMarker: Sendable {
     private let fileSystem: any FileSystem
 
     init(replacing ids: [UUID], _ fileSystem: any FileSystem) {
-        (text, self.fileSystem) = (CheckedText.encode(ids.map { "\($0)\n" }.joined()), fileSystem)
+        text = CheckedText.encode(ids.map { "\($0)\n" }.joined())
+        self.fileSystem = fileSystem
     }
 
     /// Whether a directory has never had records.

@@ -22,7 +22,8 @@ struct ClusterOpening {
     init(
         context: BrokerContext, settings: ClusterSettings, loop: EventLoop, jobs: PoolJobs
     ) throws(StartupError) {
-        (self.context, self.settings) = (context, settings)
+        self.context = context
+        self.settings = settings
         do {
             let files = context.directories.map { NewestEntryFile(in: $0.path, context.partitions.fileSystem) }
             // A directory that was missing in the last run has an older entry.

@@ -23,7 +23,9 @@ struct EmbeddedOpening {
     static func path(in directory: BrokerDirectory) -> String { "\(directory.path)/metadata" }
 
     init(context: BrokerContext, loop: EventLoop, jobs: PoolJobs) throws(StartupError) {
-        (self.context, self.loop, self.jobs) = (context, loop, jobs)
+        self.context = context
+        self.loop = loop
+        self.jobs = jobs
         let homes: [BrokerDirectory]
         do {
             // log.dirs may name a new directory before the one that has the metadata.

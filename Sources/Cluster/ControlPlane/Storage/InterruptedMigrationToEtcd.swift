@@ -16,7 +16,10 @@ struct InterruptedMigrationToEtcd {
     init(
         context: BrokerContext, loop: EventLoop, jobs: PoolJobs, successor: LogSuccessor
     ) throws(StartupError) {
-        (self.context, self.loop, self.jobs, self.successor) = (context, loop, jobs, successor)
+        self.context = context
+        self.loop = loop
+        self.jobs = jobs
+        self.successor = successor
         settings = try context.clusterSettings(recorded: successor.address)
         if let configured = context.cluster?.address.name, configured != settings.address.name {
             throw StartupError(

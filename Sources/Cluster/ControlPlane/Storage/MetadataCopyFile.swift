@@ -14,7 +14,8 @@ package struct MetadataCopyFile: Sendable {
     private let fileSystem: any FileSystem
 
     package init(in directory: String, _ fileSystem: any FileSystem) {
-        (self.directory, self.fileSystem) = (directory, fileSystem)
+        self.directory = directory
+        self.fileSystem = fileSystem
         path = "\(directory)/metadata-copy"
     }
 

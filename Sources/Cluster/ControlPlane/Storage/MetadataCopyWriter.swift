@@ -62,7 +62,9 @@ final class MetadataCopyWriter {
         context: BrokerContext, loop: EventLoop, jobs: PoolJobs,
         newest: @escaping () -> (entry: AppliedEntry, copy: MetadataCopy?)
     ) {
-        (self.loop, self.jobs, self.newest) = (loop, jobs, newest)
+        self.loop = loop
+        self.jobs = jobs
+        self.newest = newest
         let fileSystem = context.partitions.fileSystem
         directories = context.directories.map {
             Directory(copy: MetadataCopyFile(in: $0.path, fileSystem), entry: NewestEntryFile(in: $0.path, fileSystem))

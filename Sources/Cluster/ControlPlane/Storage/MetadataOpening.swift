@@ -192,7 +192,8 @@ struct MetadataOpening {
         jobs.run(
             { [context] in
                 Result {
-                    let (directories, fileSystem) = (context.directories, context.partitions.fileSystem)
+                    let directories = context.directories
+                    let fileSystem = context.partitions.fileSystem
                     var replays: [(directory: BrokerDirectory, replay: WriteAheadReplay)] = []
                     for directory in directories {
                         try marker?.write(into: directory)

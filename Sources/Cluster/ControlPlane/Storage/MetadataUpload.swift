@@ -29,7 +29,8 @@ struct MetadataUpload {
             clusterID: context.identity.id, id: id)
         files = context.directories.map { NewestEntryFile(in: $0.path, context.partitions.fileSystem) }
         notices = ClusterNotices(context.status, address: "\(settings.address.name)")
-        (self.loop, self.jobs) = (loop, jobs)
+        self.loop = loop
+        self.jobs = jobs
     }
 
     /// - Parameters:

@@ -80,7 +80,10 @@ final class MigrationToEtcd {
         case .preparing, .moving: return replies.add(reply)
         case .alone: break
         }
-        if !isDryRun { (state, address) = (.preparing, settings.address) }
+        if !isDryRun {
+            state = .preparing
+            address = settings.address
+        }
         do {
             try prepare(
                 settings: settings, store: store, etcd: try settings.makeClient(loop), isDryRun: isDryRun, reply: reply)
@@ -122,7 +125,8 @@ final class MigrationToEtcd {
         reply?(error)
         if isDryRun { return }
         log.warning("the metadata does not move to etcd", metadata: ["reason": "\(reason)"])
-        (state, address) = (.alone, nil)
+        state = .alone
+        address = nil
         replies.end(error)
     }
 

@@ -12,7 +12,8 @@ package struct NewestEntryFile: Sendable {
     private let fileSystem: any FileSystem
 
     package init(in directory: String, _ fileSystem: any FileSystem) {
-        (self.directory, self.fileSystem) = (directory, fileSystem)
+        self.directory = directory
+        self.fileSystem = fileSystem
         path = "\(directory)/\(NewestEntryFile.name)"
     }
 

@@ -62,7 +62,10 @@ public struct ReplicaLog: Sendable, Equatable {
         public let epoch: LeaderEpoch
         public let offset: Int64
 
-        public init(epoch: LeaderEpoch, offset: Int64) { (self.epoch, self.offset) = (epoch, offset) }
+        public init(epoch: LeaderEpoch, offset: Int64) {
+            self.epoch = epoch
+            self.offset = offset
+        }
     }
 
     public let partition: TopicPartition
@@ -76,8 +79,11 @@ public struct ReplicaLog: Sendable, Equatable {
     public let epochs: [EpochStart]
 
     public init(partition: TopicPartition, topicID: UUID, startOffset: Int64, endOffset: Int64, epochs: [EpochStart]) {
-        (self.partition, self.topicID, self.epochs) = (partition, topicID, epochs)
-        (self.startOffset, self.endOffset) = (startOffset, endOffset)
+        self.partition = partition
+        self.topicID = topicID
+        self.epochs = epochs
+        self.startOffset = startOffset
+        self.endOffset = endOffset
     }
 
     var lastEpoch: LeaderEpoch { epochs.last?.epoch ?? .unknown }

@@ -62,7 +62,9 @@ public struct CopyComparison: Sendable {
         guard let best = offered.max(by: { $0.copy.newest.position.precedes($1.copy.newest.position) }) else {
             throw .noCopy(chosen)
         }
-        (holder, source, isChosen) = (best.holder, best.copy, chosen != nil)
+        holder = best.holder
+        source = best.copy
+        isChosen = chosen != nil
         self.exports = Dictionary(uniqueKeysWithValues: exports.map { ($0.node, $0) })
         rows = found.map { row in
             let relation = CopyComparison.relation(of: row.newest, row.copy, to: best.copy)

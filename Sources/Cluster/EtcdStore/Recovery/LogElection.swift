@@ -70,6 +70,7 @@ extension PartitionState {
         addingReplicas.removeAll(where: able.contains)
         inSyncReplicas = hasEligibleReplicas ? [] : able
         eligibleLeaderReplicas = hasEligibleReplicas ? able : []
-        (leader, lastKnownLeader) = (.none, able.first ?? .none)
+        leader = .none
+        lastKnownLeader = able.first ?? .none
     }
 }

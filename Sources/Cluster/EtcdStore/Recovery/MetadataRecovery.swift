@@ -39,7 +39,10 @@ final class MetadataRecovery {
         _ client: RepeatingClient, _ keys: StoreKeys, _ replacement: LogReplacement, if condition: Condition,
         completion: @escaping (RecoveryProblem?) -> Void
     ) {
-        (self.client, self.keys, self.replacement, self.condition) = (client, keys, replacement, condition)
+        self.client = client
+        self.keys = keys
+        self.replacement = replacement
+        self.condition = condition
         formerLogs = replacement.formerLogs.encoded
         clusterID = Array(replacement.clusterID.utf8)
         self.completion = completion

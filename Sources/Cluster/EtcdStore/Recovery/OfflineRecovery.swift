@@ -66,7 +66,8 @@ public final class OfflineRecovery {
 
     private func readLog(of clusterID: String?, _ completion: @escaping (Result<EtcdContents, RecoveryProblem>) -> Void)
     {
-        let (reader, follower) = (LogReader(client, keys: keys, remembered: nil), MetadataFollower())
+        let reader = LogReader(client, keys: keys, remembered: nil)
+        let follower = MetadataFollower()
         let end = { [unowned reader] (result: Result<EtcdContents, RecoveryProblem>) in
             guard reader.state != .closed else { return }
             reader.close()

@@ -60,7 +60,8 @@ public struct RecoveryPlan: Sendable {
         for (index, record) in records.enumerated() {
             switch record {
             case .brokerRegistration(var registration):
-                (registration.isFenced, registration.isStopping) = (true, false)
+                registration.isFenced = true
+                registration.isStopping = false
                 records[index] = .brokerRegistration(registration)
             case .partition(var partition):
                 elect(&partition, logs, absent: absent)
@@ -107,7 +108,8 @@ public struct RecoveryPlan: Sendable {
     private mutating func elect(_ record: inout PartitionRecord, _ logs: Logs, absent: Set<NodeID>) {
         let image = comparison.source.image
         let id = TopicPartition(topic: image.topics[record.topicId]?.name ?? "", partition: record.partition)
-        let (before, found) = (record, logs[id] ?? [:])
+        let before = record
+        let found = logs[id] ?? [:]
         func state(in copy: MetadataCopy?) -> PartitionState? {
             copy?.image.topics[before.topicId]?.state(of: before.partition)
         }

@@ -18,7 +18,9 @@ public struct MirroredTopic: Sendable, Equatable {
     public func isOfSource(withID id: UUID) -> Bool { sourceID.isZero || id.isZero || sourceID == id }
 
     public init(mirror: String, sourceName: String, sourceID: UUID) {
-        (self.mirror, self.sourceName, self.sourceID) = (mirror, sourceName, sourceID)
+        self.mirror = mirror
+        self.sourceName = sourceName
+        self.sourceID = sourceID
     }
 }
 
@@ -41,7 +43,9 @@ public struct MirrorEnd: Sendable, Equatable {
         public let firstOffset: Int64
 
         public init(producerID: Int64, producerEpoch: Int16, firstOffset: Int64) {
-            (self.producerID, self.producerEpoch, self.firstOffset) = (producerID, producerEpoch, firstOffset)
+            self.producerID = producerID
+            self.producerEpoch = producerEpoch
+            self.firstOffset = firstOffset
         }
     }
 
@@ -55,7 +59,9 @@ public struct MirrorEnd: Sendable, Equatable {
     public let openTransactions: [Transaction]
 
     public init(offset: Int64, sourceEndOffset: Int64, openTransactions: [Transaction]) {
-        (self.offset, self.sourceEndOffset, self.openTransactions) = (offset, sourceEndOffset, openTransactions)
+        self.offset = offset
+        self.sourceEndOffset = sourceEndOffset
+        self.openTransactions = openTransactions
     }
 
     /// The offset of the first record of this cluster's own producers.
@@ -106,7 +112,10 @@ public struct MirrorsImage: Sendable, Equatable {
     mutating func apply(_ record: MirrorRecord, _ all: TopicsImage) {
         switch record {
         case .settings(let mirror, let values): settings[mirror] = values
-        case .removal(let mirror): (settings[mirror], rules[mirror], schemaOrigins[mirror]) = (nil, nil, nil)
+        case .removal(let mirror):
+            settings[mirror] = nil
+            rules[mirror] = nil
+            schemaOrigins[mirror] = nil
         case .topic(let id, let topic): if all[id] != nil { topics[id] = topic }
         case .notes(let id, let partition, let changed):
             guard topics[id] != nil else { return }
@@ -139,7 +148,8 @@ public struct MirrorsImage: Sendable, Equatable {
     /// Returns whether the topic was mirrored.
     mutating func removeMirroredTopic(_ id: UUID) -> Bool {
         guard topics[id] != nil else { return false }
-        (topics[id], notes[id]) = (nil, nil)
+        topics[id] = nil
+        notes[id] = nil
         return true
     }
 

@@ -111,7 +111,8 @@ final class GroupStore {
         for member in members { write(.consumerMember(name, member: member, nil), effects: &effects) }
         if group.kind != .consumer { write(.kind(name, nil), effects: &effects) }
         write(.consumerGroup(name, nil), effects: &effects)
-        (initialDelays[name], shutdowns[name]) = (nil, nil)
+        initialDelays[name] = nil
+        shutdowns[name] = nil
         descriptionBackoffs[name] = nil
         topics.invalidate(name)
         awaited = awaited.filter { !$0.isOfConsumer(name) }

@@ -34,7 +34,10 @@ package final class GroupCoordinatorService: ShardService {
     private var groupRules: GroupRules
 
     package init(shard: ShardContext, shared _: Void, peers: Peers<GroupCoordinatorService>) {
-        (loop, view, topics, writer) = (shard.loop, shard.view, shard.topics, shard.writer)
+        loop = shard.loop
+        view = shard.view
+        topics = shard.topics
+        writer = shard.writer
         self.peers = peers
         groupRules = view.groupRules
         groups = CoordinatorRegistry(topic: .groups, host: shard.partitions, writer: writer)

@@ -22,7 +22,8 @@ extension Controller {
     }
 
     private func records(of command: MirrorCommand) throws(ControllerError) -> [MetadataRecord] {
-        let (name, action) = (command.name, MirrorAction(rawValue: command.action))
+        let name = command.name
+        let action = MirrorAction(rawValue: command.action)
         if action == .create { return try createMirror(command) }
         guard let texts = image.mirrors.settings[name] else { throw .noMirror(name) }
         switch action {
@@ -153,7 +154,10 @@ public struct MirroredPartitionUpdate: Sendable {
     let notes: MirroredPartitionState
 
     public init(_ notes: MirroredPartitionState, topicID: UUID, partition: Int32, leaderEpoch: LeaderEpoch) {
-        (self.notes, self.topicID, self.partition, self.leaderEpoch) = (notes, topicID, partition, leaderEpoch)
+        self.notes = notes
+        self.topicID = topicID
+        self.partition = partition
+        self.leaderEpoch = leaderEpoch
     }
 }
 

@@ -49,10 +49,13 @@ extension MirrorCommand {
     /// - Parameter settings: nil unsets.
     public init(_ action: MirrorAction, _ name: String, topics: [String] = [], settings: [String: String?] = [:]) {
         self.init()
-        (self.action, self.name, self.topics) = (action.rawValue, name, topics)
+        self.action = action.rawValue
+        self.name = name
+        self.topics = topics
         self.settings = settings.sorted { $0.key < $1.key }.map { name, value in
             var change = ManageMirrorsRequest.MirrorSettingChange()
-            (change.name, change.value) = (name, value)
+            change.name = name
+            change.value = value
             return change
         }
     }

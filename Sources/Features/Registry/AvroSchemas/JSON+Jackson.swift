@@ -88,7 +88,8 @@ extension JSON {
 
     /// Spaces take the place of comments, so that errors have the right column.
     private static func blankingComments(_ text: [UInt8]) -> [UInt8] {
-        let (slash, star) = (UInt8(ascii: "/"), UInt8(ascii: "*"))
+        let slash = UInt8(ascii: "/")
+        let star = UInt8(ascii: "*")
         var blanked = text
         var position = 0
         var isInString = false

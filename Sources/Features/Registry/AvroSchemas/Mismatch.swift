@@ -101,7 +101,8 @@ struct Mismatch {
     }
 
     private func typeWording(_ reader: TypeGraph, _ writer: TypeGraph) -> Wording {
-        let (expected, actual) = (reader.summary(of: read), writer.summary(of: written))
+        let expected = reader.summary(of: read)
+        let actual = writer.summary(of: written)
         let alternative = ", and put values of another type in a new field with a default"
         return (
             "the reader expects \(expected), but the writer \(writerUnion == nil ? "writes" : "may write") \(actual)",

@@ -56,7 +56,8 @@ struct FullName: Hashable, Comparable, CustomStringConvertible {
     init(_ text: String, in enclosing: ExactString = ExactString("")) {
         let bytes = text.utf8
         guard let dot = bytes.lastIndex(of: UInt8(ascii: ".")) else {
-            (namespace, simple) = (enclosing, ExactString(text))
+            namespace = enclosing
+            simple = ExactString(text)
             return
         }
         namespace = ExactString(String(decoding: bytes[..<dot], as: UTF8.self))

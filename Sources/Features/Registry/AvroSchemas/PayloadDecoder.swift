@@ -10,7 +10,8 @@ struct PayloadDecoder {
     private var budget: Budget
 
     init(_ graph: TypeGraph, payload: UnsafeRawBufferPointer, steps: Int, _ notation: Notation = .readable) {
-        (self.graph, self.notation) = (graph, notation)
+        self.graph = graph
+        self.notation = notation
         namesBranches = notation != .codable
         reader = BinaryReader(payload)
         budget = Budget(extra: 8 * payload.count, atMost: steps)

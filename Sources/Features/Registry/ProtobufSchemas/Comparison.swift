@@ -30,7 +30,8 @@ struct Comparison {
         pairByName(reader.topLevel, writer.topLevel)
         var next = 0
         while next < pairs.count, found.count < Self.maximumCount {
-            let (read, written) = (reader.messages[pairs[next].reader], writer.messages[pairs[next].writer])
+            let read = reader.messages[pairs[next].reader]
+            let written = writer.messages[pairs[next].writer]
             budget -= Self.cost(of: read) + Self.cost(of: written)
             guard budget >= 0 else { return found + [.tooComplex(at: read)] }
             compareFields(read, written)
@@ -71,7 +72,8 @@ struct Comparison {
                 continue
             }
             if let change = compareTypes(field, other) {
-                let (readType, writtenType) = (reader.typeName(of: field), writer.typeName(of: other))
+                let readType = reader.typeName(of: field)
+                let writtenType = writer.typeName(of: other)
                 report(.typeChanged(change, field, in: read, reader: readType, writer: writtenType))
             } else if field.type.isNumeric, let label = field.label, let otherLabel = other.label, label != otherLabel {
                 report(.labelChanged(field, in: read, reader: label, writer: otherLabel))

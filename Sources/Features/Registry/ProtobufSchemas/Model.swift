@@ -20,7 +20,8 @@ struct Model {
 
     /// A group that the message at `position` may contain at any depth.
     func firstGroup(within position: Int) -> Message? {
-        var (open, seen) = ([position], Set([position]))
+        var open = [position]
+        var seen = Set([position])
         while let next = open.popLast() {
             for field in messages[next].fields {
                 guard let inner = field.message else { continue }

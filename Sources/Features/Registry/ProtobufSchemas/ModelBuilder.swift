@@ -64,7 +64,8 @@ struct ModelBuilder {
     /// The last of `files` is the schema's own.
     static func model(of files: [UnsafeRawBufferPointer]) throws(WireError) -> Model {
         var builder = ModelBuilder()
-        var (package, names) = ("", [String]())
+        var package = ""
+        var names = [String]()
         for bytes in files {
             let file = try Descriptor<FileKey>(bytes)
             package = file.string(.package)
@@ -117,14 +118,16 @@ struct ModelBuilder {
     }
 
     private mutating func message(_ declaration: Declaration) throws(WireError) -> Message {
-        let (descriptor, file) = (declaration.descriptor, declaration.file)
+        let descriptor = declaration.descriptor
+        let file = declaration.file
         let oneofs = try descriptor.all(.oneof).map(Descriptor<OneofKey>.init)
         var fields = try descriptor.all(.field).map { bytes throws(WireError) in
             try field(Descriptor(bytes), isProto3: file.isProto3, oneofs: oneofs.indices)
         }
         fields.sort { $0.number < $1.number }
         let reserved = try descriptor.all(.reserved).map(Descriptor<RangeKey>.init).compactMap { range in
-            let (start, end) = (range.integer(.start) ?? 0, range.integer(.end) ?? 0)
+            let start = range.integer(.start) ?? 0
+            let end = range.integer(.end) ?? 0
             return start < end ? start..<end : nil
         }
         let options = try descriptor.all(.options).map(Descriptor<MessageOptionKey>.init)

@@ -6,7 +6,8 @@ package struct DataContract: Equatable, Sendable {
     package var ruleSet: RuleSet?
 
     package init(metadata: SchemaMetadata? = nil, ruleSet: RuleSet? = nil) {
-        (self.metadata, self.ruleSet) = (metadata, ruleSet)
+        self.metadata = metadata
+        self.ruleSet = ruleSet
     }
 
     /// This contract with everything that `other` says on top of it.
@@ -49,7 +50,9 @@ package struct SchemaMetadata: Equatable, Sendable {
     package var sensitive: Set<String> = []
 
     package init(tags: [String: Set<String>] = [:], properties: [String: String] = [:], sensitive: Set<String> = []) {
-        (self.tags, self.properties, self.sensitive) = (tags, properties, sensitive)
+        self.tags = tags
+        self.properties = properties
+        self.sensitive = sensitive
     }
 
     fileprivate func overridden(by other: SchemaMetadata) -> SchemaMetadata {

@@ -69,7 +69,10 @@ package struct VersionKey: Hashable, Comparable, Sendable, CustomStringConvertib
     package let subject: SubjectName
     package let version: Int32
 
-    package init(subject: SubjectName, version: Int32) { (self.subject, self.version) = (subject, version) }
+    package init(subject: SubjectName, version: Int32) {
+        self.subject = subject
+        self.version = version
+    }
 
     package static func < (left: VersionKey, right: VersionKey) -> Bool {
         (left.subject, left.version) < (right.subject, right.version)

@@ -28,8 +28,12 @@ final class ConditionalAppend {
         _ batch: Buffer, at offset: Int64, in term: SchemasTerm, _ topics: TopicTable, _ writer: PartitionWriter,
         completion: @escaping (Outcome) -> Void
     ) {
-        (self.batch, self.offset, self.term) = (batch, offset, term)
-        (self.topics, self.writer, self.completion) = (topics, writer, completion)
+        self.batch = batch
+        self.offset = offset
+        self.term = term
+        self.topics = topics
+        self.writer = writer
+        self.completion = completion
         writer.beforeWrites(append)
     }
 

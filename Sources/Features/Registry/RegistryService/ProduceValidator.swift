@@ -27,7 +27,9 @@ final class ProduceValidator: RecordValidator {
     private var waiting: [Awaited<Void>] = []
 
     init(loop: EventLoop, workers: RegistryWorkers, catchUp: @escaping CatchUp) {
-        (self.loop, self.workers, self.catchUp) = (loop, workers, catchUp)
+        self.loop = loop
+        self.workers = workers
+        self.catchUp = catchUp
     }
 
     func snapshot(arrival: MonotonicTime) -> any ValidationSnapshot {
@@ -88,7 +90,8 @@ final class ProduceValidator: RecordValidator {
             }
             parsedBytes += (try? outcome.get().estimatedMemoryBytes) ?? 0
             if parsedBytes > ProduceValidator.maximumParsedBytes {
-                (parsed, parsedBytes) = (parsed.filter { $0.value.outcome == nil }, 0)
+                parsed = parsed.filter { $0.value.outcome == nil }
+                parsedBytes = 0
             }
             parsed[key]?.outcome = outcome
             wake()

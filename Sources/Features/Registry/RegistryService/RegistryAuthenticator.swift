@@ -33,7 +33,9 @@ final class RegistryAuthenticator {
         _ loop: EventLoop, _ configuration: BrokerConfiguration, _ service: RegistryServer, _ access: AccessManager,
         _ logins: LoginManager, isMetadataCurrent: @escaping () -> Bool, post: @escaping Post
     ) {
-        (self.service, self.access, self.post) = (service, access, post)
+        self.service = service
+        self.access = access
+        self.post = post
         self.logins = HTTPAuthenticator(loop: loop, logins: logins, audit: access.audit, listener: "registry")
         self.isMetadataCurrent = isMetadataCurrent
         admitsAnonymous = configuration.admitsAnonymous
@@ -96,7 +98,9 @@ struct CallerPermissions: RegistryPermissions {
         post: @escaping RegistryAuthenticator.Post
     ) {
         guard let authorizer = access.authorizer else { return nil }
-        (self.authorizer, self.requester, isObserved) = (authorizer, requester, access.isObserving)
+        self.authorizer = authorizer
+        self.requester = requester
+        isObserved = access.isObserving
         audit = { refusal in post { _ = $0.tolerates(refusal, of: client) } }
     }
 

@@ -43,7 +43,9 @@ package final class RegistryReader {
     }
 
     init(loop: EventLoop, view: ClusterView, host: PartitionHost) {
-        (self.loop, self.view, self.host) = (loop, view, host)
+        self.loop = loop
+        self.view = view
+        self.host = host
         metadataChanged()
     }
 
@@ -79,7 +81,10 @@ package final class RegistryReader {
         if next?.topicID != term?.topicID { replay = nil }
         waiting += round.take()?.waiting ?? []
         end()
-        (term, leader, logStart, obstacle) = (next, makeLeader(), nil, nil)
+        term = next
+        leader = makeLeader()
+        logStart = nil
+        obstacle = nil
         loop.perform { [self] in beginRound() }
     }
 
@@ -120,7 +125,8 @@ package final class RegistryReader {
     private func apply(_ fetched: FetchedSchemas, behind read: RegistryReplay, in round: Round) {
         let header = fetched.header
         if header.errorCode == .offsetOutOfRange || header.divergingEpoch != nil {
-            (replay, logStart) = (nil, nil)
+            replay = nil
+            logStart = nil
             return fail("its log has lost records, and is read anew")
         }
         let isCorrupt = header.errorCode == .corruptMessage

@@ -16,7 +16,10 @@ package final class RegistryServer {
     private(set) var isBehind = false
 
     init(loop: EventLoop, _ workers: RegistryWorkers, _ reader: RegistryReader, _ writer: RegistryWriter) {
-        (self.loop, self.workers, self.reader, self.writer) = (loop, workers, reader, writer)
+        self.loop = loop
+        self.workers = workers
+        self.reader = reader
+        self.writer = writer
         follow()
     }
 
@@ -102,7 +105,8 @@ package final class RegistryServer {
     /// has to decide over its own image.
     private func decide(_ operation: RegistryOperation, _ callbacks: Callbacks, _ respond: @escaping Respond) {
         guard let replay = reader.replay else { preconditionFailure("a complete round leaves an image") }
-        let (leader, offset) = (reader.leader, replay.nextOffset)
+        let leader = reader.leader
+        let offset = replay.nextOffset
         workers.decide(operation, over: replay.image, on: loop, charge: callbacks.charge) { [self] decision in
             if decision.records.isEmpty {
                 respond(decision.response)

@@ -51,8 +51,12 @@ final class RegistryWriter {
         _ controllerChannel: ControllerChannel,
         append: @escaping Append
     ) {
-        (self.loop, self.reader, self.workers) = (loop, reader, workers)
-        (self.topics, self.controllerChannel, self.append) = (topics, controllerChannel, append)
+        self.loop = loop
+        self.reader = reader
+        self.workers = workers
+        self.topics = topics
+        self.controllerChannel = controllerChannel
+        self.append = append
     }
 
     func write(

@@ -48,10 +48,13 @@ package final class SchemaRegistryService: ShardService {
     }
 
     package init(shard: ShardContext, shared: Shared, peers: Peers<SchemaRegistryService>) {
-        (view, host, decisions, controllerChannel) = (
-            shard.view, shard.partitions, shard.writer, shard.controllerChannel
-        )
-        (self.shared, access, self.peers) = (shared, shard.environment.access, peers)
+        view = shard.view
+        host = shard.partitions
+        decisions = shard.writer
+        controllerChannel = shard.controllerChannel
+        self.shared = shared
+        access = shard.environment.access
+        self.peers = peers
         self.shard = shard
         validator = ProduceValidator(loop: shard.loop, workers: shared.workers) { time, completion in
             peers.call(0, { $0.registry.reader.catchUp(within: time, completion: $1) }, completion: completion)
@@ -65,7 +68,8 @@ package final class SchemaRegistryService: ShardService {
 
     package func brokerStarted(logins: LoginManager) {
         guard let http = shared.http else { return }
-        let (configuration, post) = (view.configurationAtStart, peers.sender(0))
+        let configuration = view.configurationAtStart
+        let post = peers.sender(0)
         if configuration.admitsAnonymous, !configuration.settings.hasAuthorizer {
             self.http = http
             http.publish(registry.reader.replay?.image)

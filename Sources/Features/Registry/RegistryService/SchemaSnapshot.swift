@@ -24,7 +24,9 @@ final class SchemaSnapshot: ValidationSnapshot {
         let image: RegistryImage
 
         init(newerImage: Bool, unparsed: [SchemaVersion], image: RegistryImage) {
-            (self.newerImage, self.unparsed, self.image) = (newerImage, unparsed, image)
+            self.newerImage = newerImage
+            self.unparsed = unparsed
+            self.image = image
         }
     }
 
@@ -38,7 +40,9 @@ final class SchemaSnapshot: ValidationSnapshot {
     let parsed: [ObjectIdentifier: Parsed]
 
     init(image: RegistryImage, isCurrent: Bool, parsed: [ObjectIdentifier: Parsed]) {
-        (self.image, self.isCurrent, self.parsed) = (image, isCurrent, parsed)
+        self.image = image
+        self.isCurrent = isCurrent
+        self.parsed = parsed
     }
 
     func validate(

@@ -52,7 +52,9 @@ final class LocalSchemasLeader: SchemasLeader {
     private let host: PartitionHost
 
     init(_ term: SchemasTerm, on shard: ShardIndex, _ host: PartitionHost) {
-        (self.term, self.shard, self.host) = (term, shard, host)
+        self.term = term
+        self.shard = shard
+        self.host = host
     }
 
     func findStart(completion: @escaping (ErrorCode, Int64) -> Void) {
@@ -100,7 +102,8 @@ final class RemoteSchemasLeader: SchemasLeader {
     private let writing: BrokerConnection
 
     init(_ term: SchemasTerm, at address: BrokerAddress, from node: NodeID, _ loop: any ClientLoop) {
-        (self.term, self.loop) = (term, loop)
+        self.term = term
+        self.loop = loop
         let configuration = BrokerConnection.Configuration(clientId: "broker-\(node)-registry")
         reading = BrokerConnection(endpoint: address, loop: loop, configuration: configuration, seed: 0)
         writing = BrokerConnection(endpoint: address, loop: loop, configuration: configuration, seed: 1)

@@ -55,7 +55,8 @@ public struct ConnectionFence: Sendable {
         if connection < last || any(used.replaced .== connection) { return .stale }
         if connection > newest.use(producer) ?? 0 { newest.set(producer, connection) }
         if connection == last { return .known }
-        (used.newest[purpose.rawValue], used.replaced[purpose.rawValue]) = (connection, last)
+        used.newest[purpose.rawValue] = connection
+        used.replaced[purpose.rawValue] = last
         senders.set(sender, used)
         return .newest
     }

@@ -44,7 +44,8 @@ public struct PartitionSet: Sendable, Equatable, CustomStringConvertible {
     var byteCount: Int { topics.reduce(0) { $0 + 8 + $1.name.text.utf8.count + 4 * $1.partitions.count } }
 
     public func contains(_ partition: TopicPartition) -> Bool {
-        let (name, index) = (Name(partition.topic), partition.partition)
+        let name = Name(partition.topic)
+        let index = partition.partition
         guard let topic = topics[topics.partitionPoint { $0.name >= name }...].first, topic.name == name else {
             return false
         }

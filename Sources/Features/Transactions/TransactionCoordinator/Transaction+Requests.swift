@@ -48,7 +48,8 @@ extension Transaction {
         var next = Transaction(producer: producer, previousEpoch: expected?.epoch, timeoutMs: timeoutMs, client: client)
         if areEpochsExhausted {
             guard let unusedID else { return .reply(.needsProducerID) }
-            (next.producer, next.previousProducerID) = (ProducerIDAndEpoch(id: unusedID, epoch: 0), producer.id)
+            next.producer = ProducerIDAndEpoch(id: unusedID, epoch: 0)
+            next.previousProducerID = producer.id
         } else if !PlantedBug.epochNotRaised.isOn {
             next.producer.epoch += 1
         }

@@ -92,7 +92,10 @@ public struct Transaction: Sendable, Equatable {
 
     mutating func add(_ added: PartitionSet, at now: WallTime) {
         precondition(!state.isPrepared, "a prepared transaction has all its partitions")
-        if state != .ongoing { (state, startTime) = (.ongoing, now.timestamp) }
+        if state != .ongoing {
+            state = .ongoing
+            startTime = now.timestamp
+        }
         partitions = partitions.union(added)
     }
 
@@ -110,6 +113,10 @@ public struct Transaction: Sendable, Equatable {
         precondition(state.isPrepared, "only a decided transaction has markers")
         state = state == .prepareCommit ? .completeCommit : .completeAbort
         partitions = PartitionSet()
-        if nextProducerID != nil { (previousProducerID, producer, nextProducerID) = (producer.id, nextProducer, nil) }
+        if nextProducerID != nil {
+            previousProducerID = producer.id
+            producer = nextProducer
+            nextProducerID = nil
+        }
     }
 }

@@ -45,7 +45,8 @@ extension TransactionLogValue {
         transactionStartTimestampMs = transaction.startTime
         transactionLastUpdateTimestampMs = transaction.updateTime
         clientTransactionVersion = transaction.version == .two ? 2 : 0
-        (clientId, clientHost) = (transaction.client.id, transaction.client.host)
+        clientId = transaction.client.id
+        clientHost = transaction.client.host
     }
 }
 

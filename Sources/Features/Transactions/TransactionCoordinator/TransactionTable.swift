@@ -36,7 +36,8 @@ public struct TransactionTable: Sequence {
 
     private static func size(_ id: Name, _ transaction: Transaction?) -> Int {
         guard let transaction else { return 0 }
-        let (fixed, perTopic) = (400, 100)
+        let fixed = 400
+        let perTopic = 100
         return fixed + id.text.utf8.count + transaction.client.id.utf8.count + transaction.partitions.byteCount
             + perTopic * transaction.partitions.topics.count
     }

@@ -36,7 +36,8 @@ public final class SimulatedProcess {
     /// - Returns: when the first of the others will.
     func findSteppers(at now: MonotonicTime, ready: (any Stepper) -> Void) -> MonotonicTime {
         guard activity.lower() || idleUntil <= now else { return idleUntil }
-        var (next, isReady) = (MonotonicTime.distantFuture, false)
+        var next = MonotonicTime.distantFuture
+        var isReady = false
         for stepper in steppers {
             let due = stepper.nextStep
             if due <= now {

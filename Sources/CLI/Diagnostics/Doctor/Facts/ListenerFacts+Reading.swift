@@ -34,7 +34,8 @@ extension ListenerFacts {
                 name: "registry", key: "martlet.registry.listeners",
                 address: HostPort(host: listener.host, port: listener.port))
             facts.probe()
-            (facts.isEncrypted, facts.authenticates) = (listener.usesTLS, !configuration.admitsAnonymous)
+            facts.isEncrypted = listener.usesTLS
+            facts.authenticates = !configuration.admitsAnonymous
             all.append(facts)
         }
         return all

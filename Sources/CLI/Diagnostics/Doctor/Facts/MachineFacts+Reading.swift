@@ -17,7 +17,8 @@ extension MachineFacts {
         facts.overcommit = number("/proc/sys/vm/overcommit_memory")
         facts.hugePages = text("/sys/kernel/mm/transparent_hugepage/enabled").flatMap(chosen)
         let limits = ControlGroup(read: text)
-        (facts.memoryLimit, facts.processorQuota) = (limits.memoryLimit, limits.processorQuota)
+        facts.memoryLimit = limits.memoryLimit
+        facts.processorQuota = limits.processorQuota
         facts.clock = .read()
         return facts
     }

@@ -34,7 +34,8 @@ extension SecurityFacts {
 
     private static func respondsWithoutLogin(_ member: HostPort, of address: EtcdAddress, _ files: TLSFiles) -> Bool {
         var settings = EtcdGateway.Settings(address: address)
-        (settings.address.endpoints, settings.tls) = ([member], files)
+        settings.address.endpoints = [member]
+        settings.tls = files
         var responds = false
         try? EventLoop.run(name: "etcd") { eventLoop in
             guard let client = try? HTTPClient(on: eventLoop) else { return eventLoop.stop() }

@@ -47,7 +47,8 @@ extension ClusterLayout {
         var table = TextTable(
             ["broker", "address", "rack", "leads", "partitions", "size", "behind", ""], overflow: .wrap)
         for summary in brokerSummaries {
-            let (broker, load) = (summary.broker, summary.load)
+            let broker = summary.broker
+            let load = summary.load
             table.append([
                 "\(broker.id)", "\(broker.endpoint)", broker.rack ?? "-", "\(load.leaders)",
                 "\(summary.partitionCount)",

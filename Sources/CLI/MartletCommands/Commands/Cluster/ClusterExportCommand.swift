@@ -36,7 +36,8 @@ struct ClusterExportCommand: ParsableCommand {
     @OptionGroup(title: "Settings of the broker") var broker: BrokerOptions
 
     func run() throws {
-        let (terminal, fileSystem) = (Terminal.current(), RealFileSystem())
+        let terminal = Terminal.current()
+        let fileSystem = RealFileSystem()
         guard try ExportFile(file).isReplaceable() else {
             throw ValidationError("\(file) exists, and is no export of a broker: choose another name")
         }

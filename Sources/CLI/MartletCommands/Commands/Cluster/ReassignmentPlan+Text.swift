@@ -28,11 +28,14 @@ extension ReassignmentPlan {
     }
 
     private var brokerTable: TextTable {
-        let (old, new) = (before.loads, after.loads)
-        let (oldLeaders, newLeaders) = (before.preferredLeaders, after.preferredLeaders)
+        let old = before.loads
+        let new = after.loads
+        let oldLeaders = before.preferredLeaders
+        let newLeaders = after.preferredLeaders
         var table = TextTable(["broker", "partitions", "leads", "size"])
         for broker in before.brokers {
-            let (from, to) = (old[broker.id] ?? BrokerLoad(), new[broker.id] ?? BrokerLoad())
+            let from = old[broker.id] ?? BrokerLoad()
+            let to = new[broker.id] ?? BrokerLoad()
             table.append([
                 "\(broker.id)", change("\(from.partitions)", "\(to.partitions)"),
                 change("\(oldLeaders[broker.id, default: 0])", "\(newLeaders[broker.id, default: 0])"),

@@ -17,8 +17,11 @@ struct ReassignmentRun {
     private let notice: WaitNotice
 
     private init(_ session: ClusterSession, conclusion: String, _ output: OutputOptions) {
-        (self.session, self.conclusion, self.output) = (session, conclusion, output)
-        (progress, notice) = (ProgressLine(session: session, verb: "moved"), WaitNotice(session.terminal))
+        self.session = session
+        self.conclusion = conclusion
+        self.output = output
+        progress = ProgressLine(session: session, verb: "moved")
+        notice = WaitNotice(session.terminal)
     }
 
     /// Reads the cluster's layout, plans, and runs the plan.
@@ -86,7 +89,9 @@ struct ReassignmentRun {
         let reassignment = Reassignment(
             plan, client: session.client, bytesPerSecond: options.throttle?.bytesPerSecond, electsAll: electsAll,
             follows: follows)
-        let (moves, elections, followed) = (plan.moves, reassignment.elections, reassignment.followed)
+        let moves = plan.moves
+        let elections = reassignment.elections
+        let followed = reassignment.followed
         let output = options.output
         var text = moves.isEmpty ? "" : plan.text
         if !elections.isEmpty {

@@ -53,7 +53,9 @@ struct DoctorCommand: ParsableCommand {
         }
         if namesCluster {
             var connection = ClusterOptions()
-            (connection.commandConfig, connection.profile, connection.timeout) = (commandConfig, profile, timeout)
+            connection.commandConfig = commandConfig
+            connection.profile = profile
+            connection.timeout = timeout
             try connection.chooseCluster(given: bootstrap)
             var examination: ClusterExamination?
             try ClusterSession.run(connection) { session in

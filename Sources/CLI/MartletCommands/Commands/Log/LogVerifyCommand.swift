@@ -41,7 +41,8 @@ struct LogVerifyCommand: ParsableCommand {
             }
         }
         do throws(OutputError) {
-            let (found, count) = (verification.found, verification.partitionCount)
+            let found = verification.found
+            let count = verification.partitionCount
             try terminal.write(output.choose(Self.report(found, count), object: Self.json(found, count)))
         } catch {
             if error != .closed { throw error }

@@ -27,7 +27,8 @@ struct ProfileListCommand: ParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func run() throws {
-        let (profiles, terminal) = (try Profiles(), Terminal.current())
+        let profiles = try Profiles()
+        let terminal = Terminal.current()
         if output.json {
             let objects = profiles.all.map {
                 JSON(members: [

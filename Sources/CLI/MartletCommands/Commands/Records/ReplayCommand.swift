@@ -128,7 +128,8 @@ struct RecordArgument: ExpressibleByArgument {
         guard parts.count == 2, let partition = Int32(parts[0]), let offset = Int64(parts[1]), partition >= 0,
             offset >= 0
         else { throw InvalidArgument("must be PARTITION:OFFSET, such as 0:17") }
-        (self.partition, self.offset) = (partition, offset)
+        self.partition = partition
+        self.offset = offset
     }
 
     var argumentText: String { "\(partition):\(offset)" }

@@ -16,7 +16,8 @@ struct VersionArgument: ExpressibleByArgument {
         argumentText = argument
         if let at = argument.lastIndex(of: "@"), let number = Int32(argument[at...].dropFirst()) {
             guard number > 0 else { throw InvalidArgument("has a version below 1") }
-            (subject, self.number) = (String(argument[..<at]), number)
+            subject = String(argument[..<at])
+            self.number = number
         } else {
             subject = argument
         }

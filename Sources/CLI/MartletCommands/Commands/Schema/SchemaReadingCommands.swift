@@ -104,7 +104,8 @@ struct SchemaDiffCommand: ParsableCommand {
     func run() throws {
         let client = try registry.client(connection)
         let sides = try bothSides(client)
-        let (old, new) = (try load(sides[0], client), try load(sides[1], client))
+        let old = try load(sides[0], client)
+        let new = try load(sides[1], client)
         let terminal = Terminal.current()
         let diff = SchemaDiff(from: old.schema, to: new.schema)
         throw terminal.show(

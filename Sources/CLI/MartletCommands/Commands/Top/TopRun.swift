@@ -14,7 +14,10 @@ final class TopRun {
     private var size = (columns: 80, rows: 24)
 
     init(_ view: TopView, every interval: Interval, on screen: FullScreen, _ session: ClusterSession) {
-        (self.view, self.interval, self.screen, self.session) = (view, interval, screen, session)
+        self.view = view
+        self.interval = interval
+        self.screen = screen
+        self.session = session
     }
 
     func start() {

@@ -25,7 +25,10 @@ struct TopView {
 
     mutating func update(_ sample: Result<ClusterActivity, ClientError>, at now: WallTime) {
         switch sample {
-        case .success(let new): (activity, time, failure) = (new, now, nil)
+        case .success(let new):
+            activity = new
+            time = now
+            failure = nil
         case .failure(let error): failure = error.message
         }
     }
@@ -59,7 +62,8 @@ struct TopView {
 
     private var totals: String {
         var parts = ["\(Instant.text(time.timestamp).prefix { $0 != "." })Z"]
-        let (records, rates) = (activity.topics.compactMap(\.recordsIn), activity.topics.compactMap(\.summary.rates))
+        let records = activity.topics.compactMap(\.recordsIn)
+        let rates = activity.topics.compactMap(\.summary.rates)
         if !records.isEmpty { parts.append("\(Cell.rate(records.reduce(0, +))) records/s") }
         if !rates.isEmpty {
             parts += ["\(Cell.byteRate(rates.sum.bytesIn))/s in", "\(Cell.byteRate(rates.sum.bytesOut))/s out"]

@@ -223,7 +223,8 @@ struct ClassicJoinHandler {
         history.note(
             .fenced, member: member.noted, reason: "static member \(request.groupInstanceId ?? "") came back",
             of: request.group, group: group, effects.now)
-        (member.joining, member.syncing) = (nil, nil)
+        member.joining = nil
+        member.syncing = nil
         member.update(request, client: client)
         group[old] = member
         group.replace(old, by: id)

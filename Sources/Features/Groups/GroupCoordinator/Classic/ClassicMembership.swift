@@ -52,7 +52,8 @@ struct ClassicMembership {
         }
         let error = group.check(memberID: id, instanceID: identity.instance)
         guard error == .none else { return error }
-        let (reason, member) = (identity.reason ?? "asked to leave", group[id]?.noted)
+        let reason = identity.reason ?? "asked to leave"
+        let member = group[id]?.noted
         history.note(.left, member: member, reason: reason, of: name, group: group, effects.now)
         removeMember(id, of: group, groupID: name, effects: &effects)
         rebalancer.rebalance(
@@ -136,7 +137,8 @@ extension ClassicGroup {
                 effects.reply(joining.token, .joinGroup(.refusal(error, member: member.id, version: joining.version)))
             }
             if let syncing = member.syncing { effects.reply(syncing.token, .syncGroup(.refusal(error))) }
-            (member.joining, member.syncing) = (nil, nil)
+            member.joining = nil
+            member.syncing = nil
             self[member.id] = member
         }
     }

@@ -37,7 +37,8 @@ public final class AssignmentJob: Sendable {
         }
         var size = 0
         return group.subscribedTopics.allSatisfy { topic in
-            let (members, partitions) = (group.members.count, image.topics[topic.text]?.partitions.count ?? 0)
+            let members = group.members.count
+            let partitions = image.topics[topic.text]?.partitions.count ?? 0
             // The assignor of share groups compares all members for each partition.
             size += members + partitions + (group.kind == .consumer ? 0 : members * max(members, partitions) / 10)
             return size <= AssignmentJob.largestSmallSize

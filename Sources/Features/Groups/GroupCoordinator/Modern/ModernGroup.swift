@@ -37,7 +37,8 @@ struct ModernGroup: Sendable, Equatable {
     private(set) var hasPartitionsRecord = false
 
     init(_ kind: GroupKind = .consumer, topology: StreamsTopology? = nil) {
-        (self.kind, self.topology) = (kind, topology)
+        self.kind = kind
+        self.topology = topology
     }
 
     /// Makes a consumer group of the members of a classic one. Their targets are the partitions that the leader has

@@ -49,9 +49,8 @@ struct ModernHeartbeatHandler {
 
         if opened.isNew { create(groupID: name, group: opened.group, effects: &effects) }
         if opened.group.kind == .streams, opened.group.members.isEmpty {
-            (store.initialDelays[name], store.shutdowns[name]) = (
-                effects.now.clock + .milliseconds(store.settings(of: name).initialDelay), nil
-            )
+            store.initialDelays[name] = effects.now.clock + .milliseconds(store.settings(of: name).initialDelay)
+            store.shutdowns[name] = nil
         }
         let subscriptionChanged = membership.admit(change, to: name, client: client, effects: &effects)
         reconciler.retargetIfDue(groupID: name, effects: &effects)
@@ -112,7 +111,9 @@ struct ModernHeartbeatHandler {
     private func open<Request: ModernHeartbeat>(for request: Request) throws(MemberRefusal) -> (
         group: ModernGroup, isNew: Bool
     ) {
-        let (name, kind, isJoining) = (request.group, Request.kind, request.isJoining)
+        let name = request.group
+        let kind = Request.kind
+        let isJoining = request.isJoining
         switch store.groups[name] {
         case .modern(let group) where group.kind == kind: return (group, false)
         case nil where isJoining: return (request.newGroup, true)

@@ -90,7 +90,8 @@ struct ModernReconciler {
     }
 
     private func write(_ targets: [Name: PartitionSet], of job: AssignmentJob, effects: inout Effects<GroupMachine>) {
-        let (name, group) = (job.name, store.modern(job.name))
+        let name = job.name
+        let group = store.modern(job.name)
         let (changed, moved) = group.assignment.changes(to: targets, members: group.members.keys)
         for row in changed {
             store.write(.consumerTargetMember(name, member: row.id, row.target.targetValue), effects: &effects)

@@ -85,7 +85,8 @@ struct OffsetsTable {
 
     @discardableResult
     private mutating func set(_ key: OffsetCommitKey, to value: CommittedOffset?) -> CommittedOffset? {
-        let (group, topic) = (Name(key.group), Name(key.topic))
+        let group = Name(key.group)
+        let topic = Name(key.topic)
         let previous: CommittedOffset?
         if let value {
             previous = groups[group, default: [:]][topic, default: [:]].updateValue(value, forKey: key.partition)

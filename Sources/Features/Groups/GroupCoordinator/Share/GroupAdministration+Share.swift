@@ -10,8 +10,11 @@ extension GroupAdministration {
             return .init(group: name.text, refusal: store.absence(of: name, as: .share))
         }
         var row = ShareGroupDescribeResponse.DescribedGroup()
-        (row.groupId, row.groupState, row.assignorName) = (name.text, group.stateName, ShareAssignor.name.text)
-        (row.groupEpoch, row.assignmentEpoch) = (group.epoch, group.assignment.targetEpoch)
+        row.groupId = name.text
+        row.groupState = group.stateName
+        row.assignorName = ShareAssignor.name.text
+        row.groupEpoch = group.epoch
+        row.assignmentEpoch = group.assignment.targetEpoch
         row.members = group.orderedMembers.map(describe)
         return row
     }

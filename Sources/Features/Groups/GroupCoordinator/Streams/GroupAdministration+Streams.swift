@@ -54,12 +54,11 @@ extension Response.Topology {
         epoch = configured.topology.epoch
         subtopologies = configured.topology.subtopologies.map {
             var row = Response.Subtopology()
-            (row.subtopologyId, row.sourceTopics, row.repartitionSinkTopics) = (
-                $0.subtopologyId, $0.sourceTopics, $0.repartitionSinkTopics
-            )
-            (row.stateChangelogTopics, row.repartitionSourceTopics) = (
-                $0.stateChangelogTopics.map(describe), $0.repartitionSourceTopics.map(describe)
-            )
+            row.subtopologyId = $0.subtopologyId
+            row.sourceTopics = $0.sourceTopics
+            row.repartitionSinkTopics = $0.repartitionSinkTopics
+            row.stateChangelogTopics = $0.stateChangelogTopics.map(describe)
+            row.repartitionSourceTopics = $0.repartitionSourceTopics.map(describe)
             return row
         }
     }
@@ -69,21 +68,20 @@ extension Response.Member {
     fileprivate init(member: ModernMember, target: PartitionSet, topology: StreamsTopology) {
         self.init()
         let streams = member.metadata.streams ?? .init()
-        (memberId, memberEpoch, topologyEpoch, processId) = (
-            member.id.text, member.current.epoch, topology.epoch, streams.id
-        )
-        (rackId, clientId, clientHost) = (
-            member.metadata.rackID?.text, member.metadata.clientID.text, member.metadata.host
-        )
+        memberId = member.id.text
+        memberEpoch = member.current.epoch
+        topologyEpoch = topology.epoch
+        processId = streams.id
+        rackId = member.metadata.rackID?.text
+        clientId = member.metadata.clientID.text
+        clientHost = member.metadata.host
         instanceId = member.metadata.instanceID?.text
         userEndpoint = streams.host.map {
             Response.Endpoint(host: $0, port: streams.port)
         }
         clientTags = streams.tags.sorted(by: <).map { .init(key: $0.key, value: $0.value) }
-        (assignment, targetAssignment) = (
-            .init(assigned: member.current.assigned.withoutEpochs, topology: topology),
-            .init(assigned: target, topology: topology)
-        )
+        assignment = .init(assigned: member.current.assigned.withoutEpochs, topology: topology)
+        targetAssignment = .init(assigned: target, topology: topology)
     }
 }
 

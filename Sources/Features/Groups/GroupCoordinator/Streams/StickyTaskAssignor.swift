@@ -18,7 +18,8 @@ struct StickyTaskAssignor {
     static func assign(_ configured: ConfiguredTopology, to group: ModernGroup, standbyCount: Int) -> [Name:
         PartitionSet]
     {
-        let (members, subtopologies) = (group.orderedMembers, configured.topology.subtopologies)
+        let members = group.orderedMembers
+        let subtopologies = configured.topology.subtopologies
         guard configured.status == nil, !members.isEmpty else { return [:] }
         var assignor = StickyTaskAssignor(members: members, assignment: group.assignment)
         let tasks = subtopologies.indices.flatMap { index in
@@ -38,7 +39,8 @@ struct StickyTaskAssignor {
     }
 
     private init(members: [ModernMember], assignment: GroupAssignment) {
-        (processes, given) = (members.map(\.processID), members.map { _ in [] })
+        processes = members.map(\.processID)
+        given = members.map { _ in [] }
         for (index, member) in members.enumerated() {
             processLoads[member.processID, default: (0, 0)].members += 1
             for (topic, partitions) in assignment.targets[member.id] ?? [:] {

@@ -80,7 +80,8 @@ extension StreamsGroupHeartbeatRequest: ModernHeartbeat {
         var streams = metadata.streams ?? .init()
         streams.id = processId ?? streams.id
         if userEndpoint != nil || isJoining {
-            (streams.host, streams.port) = (userEndpoint?.host, userEndpoint?.port ?? 0)
+            streams.host = userEndpoint?.host
+            streams.port = userEndpoint?.port ?? 0
         }
         if let clientTags { streams.tags = Dictionary(clientTags.map { ($0.key, $0.value) }) { $1 } }
         metadata.streams = streams
@@ -153,14 +154,17 @@ extension StreamsGroupHeartbeatResponse {
                 TaskIds(subtopologyId: $0.subtopology.subtopologyId, partitions: $0.partitions)
             }
         }
-        (activeTasks, standbyTasks, warmupTasks) = (rows(areStandby: false), rows(areStandby: true), [])
+        activeTasks = rows(areStandby: false)
+        standbyTasks = rows(areStandby: true)
+        warmupTasks = []
     }
 
     /// For interactive queries. Clients only send the epoch back, so it is a hash, which another coordinator computes alike.
     fileprivate mutating func addEndpoints(
         of group: ModernGroup, topology: StreamsTopology, knownEpoch: Int32, topics: TopicsImage
     ) {
-        var (hash, byEndpoint) = (StableHash(), [String: [ModernMember]]())
+        var hash = StableHash()
+        var byEndpoint = [String: [ModernMember]]()
         for member in group.members.values.filter({ $0.metadata.streams?.host != nil }).sorted(by: { $0.id < $1.id }) {
             let endpoint = "\(member.metadata.streams?.host ?? ""):\(member.metadata.streams?.port ?? 0)"
             hash.combine(
@@ -186,10 +190,10 @@ extension StreamsGroupHeartbeatResponse {
                 }
             }
             var row = EndpointToPartitions()
-            (row.userEndpoint.host, row.userEndpoint.port) = (
-                members[0].metadata.streams?.host ?? "", members[0].metadata.streams?.port ?? 0
-            )
-            (row.activePartitions, row.standbyPartitions) = (rows(areStandby: false), rows(areStandby: true))
+            row.userEndpoint.host = members[0].metadata.streams?.host ?? ""
+            row.userEndpoint.port = members[0].metadata.streams?.port ?? 0
+            row.activePartitions = rows(areStandby: false)
+            row.standbyPartitions = rows(areStandby: true)
             return row
         }
     }

@@ -65,8 +65,10 @@ extension DescribeGroupsResponse.DescribedGroup {
             row.count = event.count
             if event.count > 1 { row.firstTime = event.firstTime }
             if let member = event.member {
-                (row.memberId, row.instanceId) = (member.id.text, member.instanceID?.text)
-                (row.clientId, row.clientHost) = (member.clientID.text, member.host)
+                row.memberId = member.id.text
+                row.instanceId = member.instanceID?.text
+                row.clientId = member.clientID.text
+                row.clientHost = member.host
             }
             return row
         }

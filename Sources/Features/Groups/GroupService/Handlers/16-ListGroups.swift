@@ -12,7 +12,8 @@ enum ListGroupsHandler {
     static func handle(_ context: RequestContext, _ manager: GroupCoordinatorService) throws {
         let body = try context.decode(ListGroupsRequest.self, maximumElements: RequestLimits.filters)
         let respond: (ListGroupsResponse) -> Void = context.respondLater()
-        let (seesAll, isVisible) = (context.sees(.describe, on: .cluster), context.access.visibility(of: .group))
+        let seesAll = context.sees(.describe, on: .cluster)
+        let isVisible = context.access.visibility(of: .group)
         manager.list(body) { lists in
             var response = ListGroupsResponse()
             response.groups = lists.flatMap { $0 ?? [] }.filter { seesAll || isVisible($0.groupId) }

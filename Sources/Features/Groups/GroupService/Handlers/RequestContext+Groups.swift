@@ -127,7 +127,11 @@ extension RequestContext {
             }
             return row
         } failed: { group, error in
-            Row(nil) { ($0.groupId, $0.errorCode, $0.errorMessage) = (group, error, messages[error]) }
+            Row(nil) {
+                $0.groupId = group
+                $0.errorCode = error
+                $0.errorMessage = messages[error]
+            }
         } response: {
             var response = Response()
             response[keyPath: rows] = $0

@@ -30,7 +30,9 @@ final class GroupMetricsCollector {
     }
 
     init(_ loop: EventLoop, _ pool: BlockingPool, _ peers: Peers<GroupCoordinatorService>) {
-        (self.loop, self.pool, self.peers) = (loop, pool, peers)
+        self.loop = loop
+        self.pool = pool
+        self.peers = peers
     }
 
     func collect(completion: @escaping Reply) {

@@ -11,7 +11,10 @@ public struct OffsetRequests {
     private var groups: ArraySlice<String>
     private var hasBegun = false
 
-    public init(of mirror: String, groups: [String]) { (self.mirror, self.groups) = (mirror, groups[...]) }
+    public init(of mirror: String, groups: [String]) {
+        self.mirror = mirror
+        self.groups = groups[...]
+    }
 
     /// nil after the last request, and if no group has offsets.
     public mutating func next(offsets: (_ group: String) -> [MirrorCommand.SourceOffset]) -> MirrorCommand? {

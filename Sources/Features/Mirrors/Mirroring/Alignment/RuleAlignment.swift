@@ -12,7 +12,10 @@ public struct RuleAlignment {
 
     /// - Parameter image: has the mirrors of the survey's topics already.
     public init(of mirror: String, settings: MirrorSettings, survey: SourceSnapshot, image: ClusterImage) {
-        (self.mirror, self.settings, self.survey, self.image) = (mirror, settings, survey, image)
+        self.mirror = mirror
+        self.settings = settings
+        self.survey = survey
+        self.image = image
         held = image.mirrors.rules(of: mirror)
     }
 
@@ -85,7 +88,8 @@ public struct RuleAlignment {
     private func covering(
         _ source: [AclBinding], topics: [(source: String, mirrored: String)], groups: Set<String>
     ) -> [AclBinding: Origins] {
-        let (index, byPattern) = (AclsImage(source), Dictionary(grouping: source, by: \.pattern))
+        let index = AclsImage(source)
+        let byPattern = Dictionary(grouping: source, by: \.pattern)
         let resources = topics.map { (ResourceType.topic, $0, $1) } + groups.map { (.group, $0, $0) }
         var rules: [AclBinding: Origins] = [:]
         // A rule for a group that is named `*` would be one for all groups.
@@ -115,7 +119,8 @@ public struct RuleAlignment {
         var wanted: Set<MirroredRule> = []
         for (entity, values) in source {
             for (key, value) in values {
-                let (rule, present) = (MirroredRule.quota(entity, key: key), image.quotas(of: entity)[key])
+                let rule = MirroredRule.quota(entity, key: key)
+                let present = image.quotas(of: entity)[key]
                 guard !hasComeFromHere(rule) else { continue }
                 wanted.insert(rule)
                 let way = origins(of: rule)

@@ -18,7 +18,8 @@ public struct SourceSnapshot: Sendable {
     public var origins: [MirroredRule: Origins] = [:]
 
     public init(sourceCluster: String, targetCluster: String) {
-        (self.sourceCluster, self.targetCluster) = (sourceCluster, targetCluster)
+        self.sourceCluster = sourceCluster
+        self.targetCluster = targetCluster
     }
 }
 
@@ -51,8 +52,10 @@ public struct SourceTopic: Sendable {
     public var ownKeys: Set<String> = []
 
     public init(name: String, id: UUID, partitionCount: Int32, replicationFactor: Int16) {
-        (self.name, self.id) = (name, id)
-        (self.partitionCount, self.replicationFactor) = (partitionCount, replicationFactor)
+        self.name = name
+        self.id = id
+        self.partitionCount = partitionCount
+        self.replicationFactor = replicationFactor
     }
 
     /// The overrides that a mirrored topic needs in order to behave like this one.

@@ -62,7 +62,8 @@ public struct ExportJournal {
 extension OffsetTable {
     /// The records that bring the journal up to date, in their order. From now on they count as written.
     public mutating func takeEntries(of target: TopicPartition) -> [ExportJournal.Entry] {
-        let (key, numbers) = ("\(target.topic)/\(target.partition)", firstPage..<firstPage + Int64(pages.count))
+        let key = "\(target.topic)/\(target.partition)"
+        let numbers = firstPage..<firstPage + Int64(pages.count)
         var head = ByteWriter()
         head.write(ExportJournal.version)
         head.write(leaderEpoch)

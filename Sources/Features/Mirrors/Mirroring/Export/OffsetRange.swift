@@ -23,12 +23,14 @@ struct RangePage {
     init(_ ranges: [OffsetRange], last: OffsetRange) {
         var writer = ByteWriter()
         writer.write(ranges: ranges)
-        (bytes, self.last) = (writer.bytes, last)
+        bytes = writer.bytes
+        self.last = last
     }
 
     init(stored bytes: [UInt8]) throws(DecodeError) {
         guard let last = RangePage.unpack(bytes)?.last else { throw .invalidNumber }
-        (self.bytes, self.last) = (bytes, last)
+        self.bytes = bytes
+        self.last = last
     }
 
     var ranges: [OffsetRange] { RangePage.unpack(bytes) ?? [] }
@@ -62,7 +64,8 @@ extension ByteCursor {
 
     /// Reads all that is left.
     mutating func ranges() throws(DecodeError) -> [OffsetRange] {
-        var (ranges, before) = ([OffsetRange](), OffsetRange(source: 0, target: 0, count: 0))
+        var ranges = [OffsetRange]()
+        var before = OffsetRange(source: 0, target: 0, count: 0)
         while remaining > 0 {
             before = try OffsetRange(
                 source: before.sourceEnd + offset(), target: before.targetEnd + offset(), count: offset())

@@ -33,9 +33,15 @@ public struct OffsetTable {
         sourceName: String, sourceId: UUID, targetId: UUID, position: Int64, targetEnd: Int64,
         replacing former: OffsetTable? = nil
     ) {
-        (self.sourceName, self.sourceId, self.targetId) = (sourceName, sourceId, targetId)
-        (self.position, self.targetEnd) = (position, targetEnd)
-        if let former { (firstPage, storedPages) = (former.storedPages.upperBound, former.storedPages) }
+        self.sourceName = sourceName
+        self.sourceId = sourceId
+        self.targetId = targetId
+        self.position = position
+        self.targetEnd = targetEnd
+        if let former {
+            firstPage = former.storedPages.upperBound
+            storedPages = former.storedPages
+        }
     }
 
     /// Adds a mirrored record.
@@ -45,7 +51,8 @@ public struct OffsetTable {
         guard source >= position, target >= targetEnd, max(source, target) < OffsetRange.largestOffset else {
             return false
         }
-        (position, targetEnd) = (source + 1, target + 1)
+        position = source + 1
+        targetEnd = target + 1
         if let last = newest.last, last.sourceEnd == source, last.targetEnd == target {
             newest[newest.count - 1].count += 1
             return true
@@ -90,7 +97,8 @@ public struct OffsetTable {
     }
 
     private func firstPageIndex(where isReached: (OffsetRange) -> Bool) -> Int {
-        var (low, high) = (0, pages.count)
+        var low = 0
+        var high = pages.count
         while low < high {
             let middle = (low + high) / 2
             if isReached(pages[middle].last) { high = middle } else { low = middle + 1 }

@@ -21,7 +21,8 @@ public struct MirrorProgress {
 
     public mutating func sourceResponded(end: Int64, now: MonotonicTime) {
         if end != sourceEnd { movedAt = now }
-        (sourceEnd, respondedAt) = (end, now)
+        sourceEnd = end
+        respondedAt = now
         if goal == nil { goal = (end, now) }
         settle()
     }
@@ -41,7 +42,8 @@ public struct MirrorProgress {
 
     /// Fills in the offsets and the ages.
     public func describe(into status: inout MirroredPartitionStatus, now: MonotonicTime, wallTime: WallTime) {
-        (status.sourceEndOffset, status.verifiedOffset) = (sourceEnd ?? -1, verified ?? -1)
+        status.sourceEndOffset = sourceEnd ?? -1
+        status.verifiedOffset = verified ?? -1
         status.copiedBytes = copiedBytes
         status.answerAgeMs = respondedAt.map { (now - $0).milliseconds } ?? -1
         status.quietMs = respondedAt.flatMap { responded in movedAt.map { (responded - $0).milliseconds } } ?? -1

@@ -55,7 +55,8 @@ public struct PartitionMirror {
         public init(
             producerID: Int64, firstOffset: Int64, lastTimestamp: Int64, deleteRetentionMs: Int64, now: WallTime
         ) {
-            (self.producerID, self.firstOffset) = (producerID, firstOffset)
+            self.producerID = producerID
+            self.firstOffset = firstOffset
             isOld = lastTimestamp <= now.timestamp - deleteRetentionMs / 2 || lastTimestamp > now.timestamp
         }
     }
@@ -68,7 +69,9 @@ public struct PartitionMirror {
         let open: [OpenTransaction]
 
         public init(start: Int64, end: Int64, open: [OpenTransaction] = []) {
-            (self.start, self.end, self.open) = (start, end, open)
+            self.start = start
+            self.end = end
+            self.open = open
         }
     }
 
@@ -105,7 +108,10 @@ public struct PartitionMirror {
     }
 
     /// The source's log, or the local one, may have changed unnoticed.
-    public mutating func distrust() { (phase, probedGaps) = (.unchecked, []) }
+    public mutating func distrust() {
+        phase = .unchecked
+        probedGaps = []
+    }
 
     public mutating func receive(sourceStart start: Int64, end: Int64, at log: Position, now: MonotonicTime) -> Verdict
     {
@@ -150,7 +156,9 @@ public struct PartitionMirror {
     private mutating func judgeGaps(
         _ response: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position
     ) -> Verdict {
-        var (batches, open, next) = (RecordBatches(records), log.open, log.end)
+        var batches = RecordBatches(records)
+        var open = log.open
+        var next = log.end
         var doubted: Set<Int64> = []
         while !open.isEmpty, let batch = try? batches.next() {
             let header = batch.header

@@ -14,7 +14,8 @@ public struct RecordDigest {
         timestamp: Int64, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?, headers: RecordHeaders?,
         isAborted: Bool = false
     ) {
-        (self.isAborted, setsKey) = (isAborted, key != nil && value != nil && !isAborted)
+        self.isAborted = isAborted
+        setsKey = key != nil && value != nil && !isAborted
         var hashers = (key: Hasher(), value: Hasher(), headers: Hasher())
         hashers.key.combine(field: key)
         hashers.value.combine(field: value)
@@ -23,8 +24,10 @@ public struct RecordDigest {
             hashers.headers.combine(field: header.key)
             hashers.headers.combine(field: header.value)
         }
-        (self.timestamp, self.key) = (timestamp, hashers.key.finalize())
-        (self.value, self.headers) = (hashers.value.finalize(), hashers.headers.finalize())
+        self.timestamp = timestamp
+        self.key = hashers.key.finalize()
+        self.value = hashers.value.finalize()
+        self.headers = hashers.headers.finalize()
     }
 
     /// The names of the fields that differ.
@@ -77,7 +80,11 @@ public struct RecordComparison {
 
         /// - Parameter gaps: offsets that were deleted at the source before they were mirrored.
         public init(start: Int64, end: Int64, isCompacted: Bool, gaps: [Range<Int64>] = []) {
-            (self.start, self.end, self.isCompacted, deleted, position) = (start, end, isCompacted, gaps, start)
+            self.start = start
+            self.end = end
+            self.isCompacted = isCompacted
+            deleted = gaps
+            position = start
         }
     }
 
@@ -99,7 +106,10 @@ public struct RecordComparison {
     /// By key: the offset of a value that only the target has, and that no later record has replaced yet.
     private var unexplained: [Int: Int64] = [:]
 
-    public init(source: Log, target: Log) { (self.source, self.target) = (source, target) }
+    public init(source: Log, target: Log) {
+        self.source = source
+        self.target = target
+    }
 
     private subscript(side: Side) -> Log {
         get { side == .source ? source : target }

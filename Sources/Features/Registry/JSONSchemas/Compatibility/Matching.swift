@@ -36,7 +36,8 @@ struct Matching {
         var next: Int? = end
         while let right = next, let left = reachedFrom[right] {
             next = partnerOfLeft[left]
-            (partnerOfLeft[left], partnerOfRight[right]) = (right, left)
+            partnerOfLeft[left] = right
+            partnerOfRight[right] = left
         }
     }
 }

@@ -10,7 +10,8 @@ extension Rules {
     }
 
     mutating func compare(_ reader: Shape.Combination, _ writer: Shape.Combination) {
-        let (readCount, writtenCount) = (reader.branches.count, writer.branches.count)
+        let readCount = reader.branches.count
+        let writtenCount = writer.branches.count
         let isComparable =
             reader.combinator == writer.combinator || reader.combinator == .anyOf
             || writtenCount == 1 && reader.isUnion || readCount == 1 && writer.isIntersection
@@ -22,7 +23,8 @@ extension Rules {
         }
         let written = matching.unmatchedLeft.map { writer.branches[$0] }
         let read = matching.unmatchedRight.map { reader.branches[$0] }
-        let (readers, writers) = (readers, writers)
+        let readers = readers
+        let writers = writers
         if readCount > writtenCount, reader.combinator == .allOf {
             report(.conditionsAdded(listed(read.map { readers.summary($0) })))
         }
@@ -37,7 +39,9 @@ extension Rules {
     }
 
     private mutating func reportWithSummaries(_ violation: (String, String) -> Violation) {
-        let (readers, writers, pair) = (readers, writers, pair)
+        let readers = readers
+        let writers = writers
+        let pair = pair
         report(violation(readers.summary(pair.reader), writers.summary(pair.writer)))
     }
 

@@ -46,7 +46,8 @@ struct Catalog {
         var documents: [Resource] = []
         for dependency in dependencies {
             let value = try JSON(schemaText: dependency.text, subject: "the reference \(quoted(dependency.name.utf8))")
-            let (location, name) = (Location(value, name: dependency.name), URI(dependency.name))
+            let location = Location(value, name: dependency.name)
+            let name = URI(dependency.name)
             let base = main.base.resolving(name)
             dependenciesByName[name] = location
             rootsByURI[base] = location
@@ -62,7 +63,9 @@ struct Catalog {
     /// - Parameter keyword: the value of `$ref`, `$dynamicRef` or `$recursiveRef`.
     func target(of keyword: Location) throws(SchemaError) -> Location {
         let text = try keyword.string()
-        let (uri, fragment, origin) = (URI(text), URI.fragment(of: text), resource(around: keyword))
+        let uri = URI(text)
+        let fragment = URI.fragment(of: text)
+        let origin = resource(around: keyword)
         guard
             let document = uri.isEmpty ? origin.root : rootsByURI[origin.base.resolving(uri)] ?? dependenciesByName[uri]
         else {

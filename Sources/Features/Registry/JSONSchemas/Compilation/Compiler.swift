@@ -124,7 +124,8 @@ final class Compiler {
 
     /// A dynamic reference is an ordinary one unless its initial target is a dynamic anchor (2020-12 Core, 8.2.3.2).
     private func dynamicReference(_ keyword: Location) throws(SchemaError) -> Constraint {
-        let (target, name) = (try catalog.target(of: keyword), URI.fragment(of: try keyword.string()))
+        let target = try catalog.target(of: keyword)
+        let name = URI.fragment(of: try keyword.string())
         guard catalog.resource(around: target).dynamicAnchors[name] === target else {
             return .reference(node(for: target))
         }

@@ -7,7 +7,8 @@ final class PatternCompiler {
     /// RE2 does not tell what an expression needs, so a pattern gets the first of these limits that is enough.
     private static let memoryLimits = [32 << 10, 256 << 10, 4 << 20]
     /// RE2's limit leaves out the syntax tree. These are its bytes for each byte of text and for each `\p{…}`.
-    private static let (treeMemoryPerByte, treeMemoryPerProperty) = (64, 8 << 10)
+    private static let treeMemoryPerByte = 64
+    private static let treeMemoryPerProperty = 8 << 10
 
     private var remainingMemory = PatternCompiler.totalMemory
     private var compiled: [[UInt8]: Pattern] = [:]

@@ -17,11 +17,13 @@ struct URI: Hashable {
         path = bytes.prefix { $0 != UInt8(ascii: "?") }
         query = bytes[path.endIndex...]
         if let colon = path.prefix(while: { $0 != URI.slash }).firstIndex(of: UInt8(ascii: ":")) {
-            (scheme, path) = (path[...colon], path[(colon + 1)...])
+            scheme = path[...colon]
+            path = path[(colon + 1)...]
         }
         if path.starts(with: "//".utf8) {
             let end = path.dropFirst(2).firstIndex(of: URI.slash) ?? path.endIndex
-            (authority, path) = (path[..<end], path[end...])
+            authority = path[..<end]
+            path = path[end...]
         }
     }
 
@@ -60,7 +62,8 @@ struct URI: Hashable {
 
     /// A relative path keeps its leading `..`, so that `../a.json` and `a.json` stay different names.
     private mutating func removeDotSegments() {
-        let (here, parent) = (ArraySlice(".".utf8), ArraySlice("..".utf8))
+        let here = ArraySlice(".".utf8)
+        let parent = ArraySlice("..".utf8)
         let segments = path.split(separator: URI.slash, omittingEmptySubsequences: false)
         var kept: [ArraySlice<UInt8>] = []
         for segment in segments where segment != here {

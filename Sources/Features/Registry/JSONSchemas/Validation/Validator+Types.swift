@@ -92,7 +92,8 @@ extension Validator {
         throws(PayloadError) -> Bool
     {
         guard let node = keywords.contains else { return true }
-        var (certain, possible) = (0, 0)
+        var certain = 0
+        var possible = 0
         var ignored: Evaluated = nil
         for (position, item) in instance.children(of: array).enumerated() {
             let verdict = try verdict(item, against: node, &ignored)
@@ -101,7 +102,8 @@ extension Validator {
             if verdict == .yes { certain += 1 }
             if keywords.containsEvaluates { evaluated?.insert(position) }
         }
-        let (limits, unit) = (keywords.containsCount, "items that fit \"contains\"")
+        let limits = keywords.containsCount
+        let unit = "items that fit \"contains\""
         return check(array, count: possible, CountLimits(minimum: limits.minimum ?? 1), unit: unit)
             && check(array, count: certain, CountLimits(maximum: limits.maximum), unit: unit)
     }

@@ -23,7 +23,8 @@ struct ByteTable<Value: Sendable> {
     func index(of key: ArraySlice<UInt8>) -> Int? { key.withUnsafeBufferPointer { index(of: $0) } }
 
     func index(of key: UnsafeBufferPointer<UInt8>) -> Int? {
-        var (low, high) = (0, ranges.count)
+        var low = 0
+        var high = ranges.count
         while low < high {
             let middle = (low + high) / 2
             let order = compare(key, with: ranges[middle])

@@ -74,7 +74,8 @@ struct Instance {
 
     /// The place of a value or a member's name, such as `$.visitor.tags[2]`.
     func path(to value: ValueIndex) -> String {
-        var (path, parent) = ("$", Instance.root)
+        var path = "$"
+        var parent = Instance.root
         while parent < value,
             let (index, child) = children(of: parent).enumerated().first(where: { value < end(of: $1) })
         {

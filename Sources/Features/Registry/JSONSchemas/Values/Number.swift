@@ -14,7 +14,9 @@ struct Number: Comparable, CustomStringConvertible {
         let isSignificant = { (byte: UInt8) in byte > UInt8(ascii: "0") }
         guard let first = mantissa.firstIndex(where: isSignificant), let last = mantissa.lastIndex(where: isSignificant)
         else {
-            (isNegative, digits, exponent) = (false, "", 0)
+            isNegative = false
+            digits = ""
+            exponent = 0
             return
         }
         isNegative = text.first == UInt8(ascii: "-")

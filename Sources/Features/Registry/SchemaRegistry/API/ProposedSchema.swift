@@ -18,7 +18,9 @@ struct ProposedSchema {
 
     /// - Parameter given: without a text it stands for the subject's latest schema, with another contract.
     init(_ given: SchemaContent, for subject: SubjectName, _ call: RegistryCall) throws(RegistryError) {
-        (self.call, self.subject, content) = (call, subject, given)
+        self.call = call
+        self.subject = subject
+        content = given
         configuration = call.image.configuration(for: subject)
         // Normalizing an import would change its GUID.
         normalizes = (call.flag("normalize") || configuration.normalizes) && call.image.mode(for: subject) != .importing
@@ -52,7 +54,8 @@ struct ProposedSchema {
     /// Takes the parts of the contract that the request left out from the latest version, and applies the subject's
     /// defaults and overrides.
     mutating func inheritContract() {
-        let (own, latest) = (content.contract, call.image.versions(of: subject).last?.content.contract)
+        let own = content.contract
+        let latest = call.image.versions(of: subject).last?.content.contract
         let inherited = DataContract(
             metadata: own.metadata ?? latest?.metadata, ruleSet: own.ruleSet ?? latest?.ruleSet)
         content.contract = configuration.defaults.overridden(by: inherited).overridden(by: configuration.overrides)
@@ -72,7 +75,8 @@ struct ProposedSchema {
             return same
         }
         // Another registry, or a request without `normalize`, may have stored the schema in another form.
-        let (own, likeness) = (parsed.comparedText(normalized: normalizes), parsed.likeness)
+        let own = parsed.comparedText(normalized: normalizes)
+        let likeness = parsed.likeness
         for version in versions.reversed() where differsAtMostInText(version) {
             if let other = try? call.parser.likeness(of: version, of: call.image), other != likeness { continue }
             if try parse(version)?.comparedText(normalized: normalizes) == own { return version }

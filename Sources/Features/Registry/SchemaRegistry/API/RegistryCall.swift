@@ -108,7 +108,8 @@ struct RegistryCall {
 
     /// A list of the items that `offset` and `limit` choose; a refusal if that has more than 32 MiB.
     func respond<Item>(list items: [Item], _ json: (Item) -> JSON) -> RegistryDecision {
-        let (offset, limit) = (parameter("offset").flatMap(Int.init) ?? 0, parameter("limit").flatMap(Int.init) ?? -1)
+        let offset = parameter("offset").flatMap(Int.init) ?? 0
+        let limit = parameter("limit").flatMap(Int.init) ?? -1
         var body = Array("[".utf8)
         for item in items.dropFirst(max(offset, 0)).prefix(limit > 0 ? limit : items.count) {
             guard body.count <= 32 << 20 else {

@@ -14,7 +14,9 @@ public struct RegistryMirror {
 
     /// - Parameter topicName: gives the name that a topic of the source has here.
     public init(of source: RegistryImage, into context: String, topicName: @escaping (String) -> String) {
-        (self.source, self.context, self.topicName) = (source, Name(context), topicName)
+        self.source = source
+        self.context = Name(context)
+        self.topicName = topicName
     }
 
     /// Whether the source's schemas can keep their contexts: the target has none, or only some that the source has too,
@@ -45,8 +47,10 @@ public struct RegistryMirror {
         if let key = source.disputed.min() {
             throw RegistryError(.notPermitted, "at the source, \(key) is damaged, or has the id of another schema")
         }
-        let (own, all) = (RegistryMirror.subjectNames(of: promoted), versions)
-        let (referenced, known) = (Set(all.flatMap(\.referenced)), target.highestIDs)
+        let own = RegistryMirror.subjectNames(of: promoted)
+        let all = versions
+        let referenced = Set(all.flatMap(\.referenced))
+        let known = target.highestIDs
         let versions = all.filter { version in
             guard own.contains(version.key.subject.name) else { return true }
             let isNeeded = version.id.number > known[version.id.context] ?? 0 || referenced.contains(version.key)

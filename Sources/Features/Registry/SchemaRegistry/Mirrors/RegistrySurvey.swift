@@ -44,7 +44,8 @@ public struct RegistrySurvey: Sendable {
 
     /// - Parameter isThorough: whether all is listed in any case, which also finds deleted versions and changed settings.
     public mutating func begin(isThorough: Bool) {
-        (isStale, bytes) = (isStale || isThorough, 0)
+        isStale = isStale || isThorough
+        bytes = 0
         queries = [.subjects]
         if let id = image.nextID(in: SubjectName.defaultContext) { queries.append(.nextID(id)) }
     }
@@ -66,7 +67,10 @@ public struct RegistrySurvey: Sendable {
         }
         guard queries.isEmpty else { return }
         if isListing { return try complete() }
-        if isStale { (isListing, queries) = (true, [.contexts]) }
+        if isStale {
+            isListing = true
+            queries = [.contexts]
+        }
     }
 
     private func path(of query: Query) -> String {
@@ -97,7 +101,8 @@ public struct RegistrySurvey: Sendable {
         switch query {
         case .subjects:
             guard json?.elements != nil else { throw failure }
-            (isStale, subjects) = (isStale || subjects != response.body, response.body)
+            isStale = isStale || subjects != response.body
+            subjects = response.body
         case .nextID: isStale = isStale || json != nil
         case .contexts:
             guard response.status < 500 else { throw failure }
@@ -155,7 +160,11 @@ public struct RegistrySurvey: Sendable {
         }
         image = RegistryImage()
         for record in versions + records { try image.apply(record) }
-        (found, live, records, isListing, isStale) = ([:], [], [], false, false)
+        found = [:]
+        live = []
+        records = []
+        isListing = false
+        isStale = false
         revision += 1
     }
 }

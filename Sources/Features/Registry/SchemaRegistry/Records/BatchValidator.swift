@@ -50,7 +50,8 @@ public struct BatchValidator {
     public mutating func check(_ records: RecordIterator, by rules: SchemaValidation, while mayGoOn: () -> Bool)
         throws(DecodeError)
     {
-        var (records, index) = (records, Int32(0))
+        var records = records
+        var index = Int32(0)
         var known: (key: Known?, value: Known?)
         while errors.count < BatchRejection.maximumRecordErrors, let record = try records.next() {
             if rules.key.level == .full || rules.value.level == .full || index % 64 == 63, !mayGoOn() {

@@ -69,7 +69,8 @@ public struct RegistryImage: Sendable {
     /// would count again once compaction has removed the tombstone.
     func encode(_ records: [RegistryRecord]) -> [(key: [UInt8], value: [UInt8]?)] {
         (disputed.sorted().map { .schema($0, self[$0]) } + records).flatMap { record in
-            let (key, value) = (record.key, record.value?.serialized)
+            let key = record.key
+            let value = record.value?.serialized
             let others = value == nil ? otherSpellings[key] ?? [] : []
             return (others + [key]).map { ($0, value) }
         }

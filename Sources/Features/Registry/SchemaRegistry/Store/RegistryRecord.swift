@@ -72,7 +72,8 @@ enum RegistryRecord: Sendable {
     }
 
     static func version(_ key: VersionKey, _ value: JSON) throws(RegistryError) -> SchemaVersion {
-        let (id, content) = (try value.required("id", \.int32Value), try SchemaContent(value))
+        let id = try value.required("id", \.int32Value)
+        let content = try SchemaContent(value)
         guard id >= 0, key.version > 0, !content.text.isEmpty else {
             throw RegistryError(.badRequest, "\(key) needs a schema, a positive version and an id that is not negative")
         }

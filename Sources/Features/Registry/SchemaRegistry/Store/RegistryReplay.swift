@@ -25,7 +25,8 @@ public struct RegistryReplay: Sendable {
             nextOffset = end
             return
         }
-        let (scratch, before) = (CodecScratch(), nextOffset)
+        let scratch = CodecScratch()
+        let before = nextOffset
         var batches = RecordBatches(bytes)
         while let batch = try? batches.next(), batch.isChecksumValid, (0..<end).contains(batch.header.baseOffset) {
             apply(batch, scratch)
@@ -43,7 +44,10 @@ public struct RegistryReplay: Sendable {
     private mutating func apply(_ batch: RecordBatchView, _ scratch: CodecScratch) {
         let header = batch.header
         let end = header.baseOffset + Int64(header.lastOffsetDelta) + 1
-        defer { (nextOffset, lastEpoch) = (max(nextOffset, end), header.partitionLeaderEpoch) }
+        defer {
+            nextOffset = max(nextOffset, end)
+            lastEpoch = header.partitionLeaderEpoch
+        }
         guard !header.attributes.isControl else { return }
         do {
             let bytes = try scratch.decompress(

@@ -12,7 +12,8 @@ public final class SchemaParser: Sendable {
         let dependencies: [SchemaDependency]
 
         init(_ content: SchemaContent, in context: Name, of image: RegistryImage) throws(SchemaError) {
-            (type, text) = (content.type, Name(content.text))
+            type = content.type
+            text = Name(content.text)
             dependencies = try content.dependencies(in: context) {
                 image[VersionKey(subject: $0, version: $1)]?.content
             }
@@ -35,7 +36,11 @@ public final class SchemaParser: Sendable {
             youngBytes += source.dependencies.reduce(schema.estimatedMemoryBytes + source.text.text.utf8.count) {
                 $0 + 4 * $1.text.utf8.count
             }
-            if youngBytes > Cache.capacity { (old, young, youngBytes) = (young, [:], 0) }
+            if youngBytes > Cache.capacity {
+                old = young
+                young = [:]
+                youngBytes = 0
+            }
         }
     }
 

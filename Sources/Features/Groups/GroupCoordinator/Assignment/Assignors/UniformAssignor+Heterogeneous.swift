@@ -40,7 +40,8 @@ private struct Balance {
         var lastNumbers: [Int] = []
         for (memberIndex, member) in input.members.enumerated() {
             if member.topics != last {
-                (last, lastNumbers) = (member.topics, member.topics.compactMap { numbers[$0] })
+                last = member.topics
+                lastNumbers = member.topics.compactMap { numbers[$0] }
             }
             for number in lastNumbers { readersByTopic[number].append(memberIndex) }
         }
