@@ -22,7 +22,7 @@ let variant = Context.environment["MARTLET_BUILD"]
 /// The targets that the build of `make run` and `make test` optimizes, because they run for each record or request.
 /// The others compile in a quarter of the time without optimization.
 let optimizedInDevelopment: Set = [
-    "Authorization", "AvroSchemas", "Benchmarking", "BrokerCore", "BugInjection", "Bytes", "ConsoleService",
+    "Authorization", "AvroSchemas", "Benchmarking", "BrokerCore", "BugInjection", "Bytes", "Clocks", "ConsoleService",
     "Coordination", "DiskScheduler", "Files", "FilterLanguage", "GroupCoordinator", "GroupService", "JSONSchemas",
     "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
     "MartletMetrics", "Metadata", "Networking", "Partitions", "Quotas", "RecordStreams", "Records", "RegistryProtocol",
@@ -162,9 +162,11 @@ let systemTargets: [Target] = [
 let supportTargets: [Target] = [
     library("Support/Bytes"),
     tests("Support/Bytes"),
+    library("Support/Clocks"),
+    tests("Support/Clocks", ["Bytes"]),
     library("Support/MartletCollections"),
     tests("Support/MartletCollections"),
-    library("Support/MartletLogging", ["CMartletLinux", "TextFormats"]),
+    library("Support/MartletLogging", ["CMartletLinux", "Clocks", "TextFormats"]),
     tests("Support/MartletLogging"),
     library("Support/MartletMetrics"),
     tests("Support/MartletMetrics"),
@@ -178,7 +180,7 @@ let supportTargets: [Target] = [
     library("Support/BugInjection"),
     library("Support/Files", ["Bytes", "CMartletLinux"]),
     tests("Support/Files", ["Bytes", "SimulatedDisk"]),
-    library("Support/Networking", ["Bytes"]),
+    library("Support/Networking", ["Bytes", "Clocks"]),
     library("Support/POSIXEventLoop", ["Bytes", "MartletCollections", "Networking"]),
     library("Support/Runtime", ["Bytes", "CMartletLinux", "MartletCollections", "Networking"]),
     tests("Support/Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
@@ -212,12 +214,12 @@ let wireTargets: [Target] = [
         "Wire/KafkaMessages", ["Bytes", "CAllocations", "KafkaProtocol", "MessageCodecs", "MessageGenerator"],
         resources: [.copy("Resources/vectors.txt")]),
     library(
-        "Wire/Records", ["Bytes", "CLz4", "CMartletSystem", "CSnappy", "CZlib", "CZstd"],
+        "Wire/Records", ["Bytes", "CLz4", "CMartletSystem", "CSnappy", "CZlib", "CZstd", "Clocks"],
         links: [":libzstd.a", ":liblz4.a", ":libsnappy.a", ":libz.a", "stdc++"]),
     tests("Wire/Records", ["Bytes", "CAllocations", "CMartletSystem"], resources: [.copy("Interop")]),
-    library("Wire/SASL", ["Cryptography", "TextFormats"]),
+    library("Wire/SASL", ["Clocks", "Cryptography", "TextFormats"]),
     tests("Wire/SASL", ["TextFormats"]),
-    library("Wire/Kerberos", ["CKerberos", "POSIXEventLoop", "SASL"]),
+    library("Wire/Kerberos", ["CKerberos", "Clocks", "POSIXEventLoop", "SASL"]),
     library("Wire/KerberosPrincipals", ["RegularExpressions", "SASL"]),
     tests("Wire/KerberosPrincipals", ["SASL"]),
 ]
@@ -227,7 +229,8 @@ let storageTargets: [Target] = [
     library("Storage/WriteAheadLog", ["BugInjection", "Bytes", "Files", "Records"]),
     tests("Storage/WriteAheadLog", ["Bytes", "Files", "SimulatedDisk"]),
     library(
-        "Storage/LogStorage", ["BugInjection", "Bytes", "Files", "MartletCollections", "Records", "WriteAheadLog"]),
+        "Storage/LogStorage",
+        ["BugInjection", "Bytes", "Clocks", "Files", "MartletCollections", "Records", "WriteAheadLog"]),
     tests(
         "Storage/LogStorage",
         ["BugInjection", "Bytes", "Files", "LogModels", "ModelSupport", "Records", "SimulatedDisk", "WriteAheadLog"]),
@@ -239,7 +242,7 @@ let storageTargets: [Target] = [
         ]),
     tests(
         "Storage/DiskScheduler", ["Bytes", "Files", "LogModels", "LogStorage", "Records", "Runtime", "SimulatedDisk"]),
-    library("Storage/Replication", ["BugInjection", "Bytes", "LogStorage", "MartletCollections"]),
+    library("Storage/Replication", ["BugInjection", "Bytes", "Clocks", "LogStorage", "MartletCollections"]),
     tests("Storage/Replication", ["Bytes", "ModelSupport", "PartitionModels", "Records"]),
     library(
         "Storage/Partitions",
@@ -261,7 +264,7 @@ let clusterTargets: [Target] = [
     tests("Cluster/MartletConfiguration", ["SASL", "TextFormats"]),
     library(
         "Cluster/Metadata",
-        ["Bytes", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL", "TextFormats"]),
+        ["Bytes", "Clocks", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL", "TextFormats"]),
     tests("Cluster/Metadata", ["Bytes", "MartletCollections", "MartletConfiguration", "SASL"]),
     library(
         "Cluster/Controller",
@@ -275,12 +278,12 @@ let clusterTargets: [Target] = [
             "Authorization", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
             "Metadata", "MirrorController", "Mirroring",
         ]),
-    library("Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Files", "Metadata"]),
+    library("Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "Metadata"]),
     tests(
         "Cluster/EmbeddedStore", ["Bytes", "EmbeddedStoreModels", "Files", "Metadata", "ModelSupport", "SimulatedDisk"]),
     library(
         "Cluster/EtcdStore",
-        ["BugInjection", "Bytes", "CMartletSystem", "Files", "MartletCollections", "Metadata", "SASL"]),
+        ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "MartletCollections", "Metadata", "SASL"]),
     tests("Cluster/EtcdStore", ["Bytes", "EtcdModels", "Files", "Metadata", "ModelSupport", "SASL"]),
     library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
     tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
@@ -299,7 +302,7 @@ let serverTargets: [Target] = [
     library("Server/Authorization", ["Bytes", "KafkaMessages", "KafkaProtocol", "Metadata", "Networking"]),
     library("Server/Quotas", ["Bytes", "Metadata", "Networking"]),
     tests("Server/Quotas", ["Bytes", "Metadata"]),
-    library("Server/Coordination", ["Bytes", "KafkaProtocol", "MartletCollections"]),
+    library("Server/Coordination", ["Bytes", "Clocks", "KafkaProtocol", "MartletCollections"]),
     tests("Server/Coordination", ["Bytes", "KafkaProtocol"]),
     library(
         "Server/BrokerCore",
@@ -351,7 +354,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Groups/GroupCoordinator",
         [
-            "BugInjection", "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "LagHistory",
+            "BugInjection", "Bytes", "Clocks", "Coordination", "KafkaMessages", "KafkaProtocol", "LagHistory",
             "MartletCollections", "MartletConfiguration", "Metadata", "TextFormats",
         ]),
     tests(
@@ -378,7 +381,8 @@ let featuresTargets: [Target] = [
     library(
         "Features/Shares/ShareDelivery",
         [
-            "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
+            "BugInjection", "Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration",
             "Records", "TextFormats",
         ]),
     library(
@@ -395,7 +399,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Transactions/TransactionCoordinator",
         [
-            "BugInjection", "Bytes", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "BugInjection", "Bytes", "Clocks", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "MartletConfiguration",
         ]),
     tests(
@@ -411,7 +415,7 @@ let featuresTargets: [Target] = [
         ]),
     library(
         "Features/Mirrors/Mirroring",
-        ["Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
+        ["Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
     tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaMessages", "KafkaProtocol", "Records"]),
     library(
         "Features/Mirrors/MirrorController",
@@ -432,7 +436,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Remote/RemoteStorage",
         [
-            "BugInjection", "Bytes", "Controller", "LogStorage", "MartletCollections", "MartletConfiguration",
+            "BugInjection", "Bytes", "Clocks", "Controller", "LogStorage", "MartletCollections", "MartletConfiguration",
             "Metadata", "ObjectStorage", "Records",
         ]),
     tests(
@@ -457,7 +461,7 @@ let featuresTargets: [Target] = [
     library(
         "Features/Telemetry/ClientTelemetry",
         [
-            "Bytes", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "OTLPMetrics", "Records",
+            "Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "OTLPMetrics", "Records",
             "RegularExpressions",
         ]),
     tests(
@@ -547,7 +551,8 @@ let clientTargets: [Target] = [
             "Networking", "RegistryProtocol", "SASL", "SchemaClient", "SchemaCore", "TextFormats",
         ]),
     library(
-        "Client/MartletStreams", ["CSQLite", "KafkaClientCore", "MartletAdmin", "MartletClient", "MartletCollections"],
+        "Client/MartletStreams",
+        ["CSQLite", "Clocks", "KafkaClientCore", "MartletAdmin", "MartletClient", "MartletCollections"],
         links: [":libsqlite3.a", "m"]),
     tests("Client/MartletStreams", ["Bytes", "MartletAdmin", "MartletClient", "MartletTesting"]),
     library(
@@ -556,7 +561,9 @@ let clientTargets: [Target] = [
             "Bytes", "HTTPClient", "KafkaConnections", "Networking", "PlainText", "RegistryProtocol", "SASL",
             "SchemaCore", "TLS", "TextFormats",
         ]),
-    library("Client/FilterLanguage", ["CMartletLinux", "PlainText", "Records", "RegularExpressions", "TextFormats"]),
+    library(
+        "Client/FilterLanguage",
+        ["CMartletLinux", "Clocks", "PlainText", "Records", "RegularExpressions", "TextFormats"]),
     tests("Client/FilterLanguage", ["Bytes", "Records"]),
     library(
         "Client/TopicRecords",
@@ -675,24 +682,26 @@ let toolTargets: [Target] = [
 let testTargets: [Target] = [
     .target(name: "CMartletAllocations", path: "Tests/Support/CAllocations"),
     .target(name: "CMartletThreadSanitizer", path: "Tests/Support/CThreadSanitizer"),
-    testSupport("Support/TestSupport", ["Bytes"]),
+    testSupport("Support/TestSupport", ["Bytes", "Clocks"]),
     testSupport("Support/SimulatedDisk", ["Bytes", "Files"], exclude: ["README.md"]),
     testSupport("Support/MessageCodecs", ["Bytes", "KafkaMessages", "KafkaProtocol"]),
     testSupport("Support/ReferenceKafka", ["MartletTesting", "TestSupport"]),
     testSupport("Support/ScriptedLinks", ["Bytes", "KafkaConnections", "Runtime"]),
-    testSupport("Support/Transcripts", ["Bytes", "Coordination", "KafkaProtocol"], exclude: ["README.md"]),
+    testSupport("Support/Transcripts", ["Bytes", "Clocks", "Coordination", "KafkaProtocol"], exclude: ["README.md"]),
     testSupport("Models/ModelSupport", ["BugInjection", "Bytes"]),
     testSupport(
         "Models/LogModels",
-        ["Bytes", "Files", "LogStorage", "ModelSupport", "Records", "SimulatedDisk", "WriteAheadLog"]),
+        ["Bytes", "Clocks", "Files", "LogStorage", "ModelSupport", "Records", "SimulatedDisk", "WriteAheadLog"]),
     testSupport(
         "Models/PartitionModels",
         [
-            "Bytes", "DiskScheduler", "Files", "LogModels", "LogStorage", "ModelSupport", "Records", "Replication",
+            "Bytes", "Clocks", "DiskScheduler", "Files", "LogModels", "LogStorage", "ModelSupport", "Records",
+            "Replication",
             "SimulatedDisk",
         ]),
     testSupport(
-        "Models/EmbeddedStoreModels", ["Bytes", "EmbeddedStore", "Files", "Metadata", "ModelSupport", "SimulatedDisk"]),
+        "Models/EmbeddedStoreModels",
+        ["Bytes", "Clocks", "EmbeddedStore", "Files", "Metadata", "ModelSupport", "SimulatedDisk"]),
     testSupport(
         "Models/EtcdModels",
         [
@@ -701,7 +710,8 @@ let testTargets: [Target] = [
         ]),
     testSupport("Models/BucketModels", ["Bytes", "ModelSupport", "ObjectStorage", "Runtime"]),
     testSupport(
-        "Models/DeferralModels", ["BugInjection", "Bytes", "KafkaMessages", "ModelSupport", "Records", "ShareDelivery"]),
+        "Models/DeferralModels",
+        ["BugInjection", "Bytes", "Clocks", "KafkaMessages", "ModelSupport", "Records", "ShareDelivery"]),
     testSupport(
         "Simulator",
         [

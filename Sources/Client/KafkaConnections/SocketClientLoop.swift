@@ -21,7 +21,7 @@ public final class SocketClientLoop: ClientLoop {
     }
 
     public var now: MonotonicTime { eventLoop.now }
-    public var wallClockMs: Int64 { eventLoop.wallClockMs }
+    public var wallTime: WallTime { eventLoop.wallTime }
 
     public func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer {
         let timer = ClientTimer(id: nextTimer)
@@ -76,10 +76,13 @@ private final class SecuredLoop: ClientLoop {
     private let base: SocketClientLoop
     private let securer: LinkSecurer
 
-    init(base: SocketClientLoop, securer: LinkSecurer) { (self.base, self.securer) = (base, securer) }
+    init(base: SocketClientLoop, securer: LinkSecurer) {
+        self.base = base
+        self.securer = securer
+    }
 
     var now: MonotonicTime { base.now }
-    var wallClockMs: Int64 { base.wallClockMs }
+    var wallTime: WallTime { base.wallTime }
 
     func schedule(after delay: Interval, _ action: @escaping () -> Void) -> ClientTimer {
         base.schedule(after: delay, action)

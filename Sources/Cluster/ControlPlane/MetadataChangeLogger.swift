@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletConfiguration
 import MartletLogging
 import MartletMetadata
@@ -14,8 +15,7 @@ struct MetadataChangeLogger {
 
     init(_ logger: Logger) { log = LimitedLogger(logger) }
 
-    /// - Parameter now: milliseconds of a monotonic clock.
-    mutating func record(_ delta: ClusterDelta, at now: Int64) {
+    mutating func record(_ delta: ClusterDelta, at now: MonotonicTime) {
         logUncleanElections(delta, at: now)
         guard log.logger.isEnabled(.info) else { return }
         for (id, name) in delta.removedTopics.sorted(by: { $0.value < $1.value }) {
@@ -34,9 +34,9 @@ struct MetadataChangeLogger {
     }
 
     /// Logs how many lines the rate limit dropped in the last second. To be called at regular intervals.
-    mutating func settle(at now: Int64) { log.settle(at: now) }
+    mutating func settle(at now: MonotonicTime) { log.settle(at: now) }
 
-    private mutating func logUncleanElections(_ delta: ClusterDelta, at now: Int64) {
+    private mutating func logUncleanElections(_ delta: ClusterDelta, at now: MonotonicTime) {
         var names: [String] = []
         for id in delta.changedTopics {
             guard let old = delta.base.topics[id], let new = delta.image.topics[id] else { continue }
@@ -52,7 +52,8 @@ struct MetadataChangeLogger {
             metadata: ["count": LogValue(names.count), "partitions": "\(shown)"])
     }
 
-    private mutating func record(_ topic: TopicImage, before: TopicImage?, _ delta: ClusterDelta, at now: Int64) {
+    private mutating func record(_ topic: TopicImage, before: TopicImage?, _ delta: ClusterDelta, at now: MonotonicTime)
+    {
         let count = topic.partitions.count
         guard let before else {
             return log.info(
@@ -76,12 +77,13 @@ struct MetadataChangeLogger {
     }
 
     /// Settings that were created or deleted together with their topic are not logged again.
-    private mutating func record(_ resource: ConfigurationResource, _ delta: ClusterDelta, at now: Int64) {
+    private mutating func record(_ resource: ConfigurationResource, _ delta: ClusterDelta, at now: MonotonicTime) {
         if resource.kind == .topic {
             let name = resource.name.text
             guard let id = delta.image.topics[name]?.id, delta.base.topics[id] != nil else { return }
         }
-        let (old, new) = (delta.base.configuration(of: resource), delta.image.configuration(of: resource))
+        let old = delta.base.configuration(of: resource)
+        let new = delta.image.configuration(of: resource)
         guard old != new else { return }
         log.info(
             "changed configuration", at: now,
@@ -103,11 +105,13 @@ struct MetadataChangeLogger {
         }.joined(separator: ", ")
     }
 
-    private mutating func logQuotas(_ delta: ClusterDelta, at now: Int64) {
-        let (old, new) = (delta.base, delta.image)
+    private mutating func logQuotas(_ delta: ClusterDelta, at now: MonotonicTime) {
+        let old = delta.base
+        let new = delta.image
         let entities = Set(old.allClientQuotas.map(\.entity)).union(new.allClientQuotas.map(\.entity))
         for entity in entities where old.quotas(of: entity) != new.quotas(of: entity) {
-            let (before, after) = (old.quotas(of: entity), new.quotas(of: entity))
+            let before = old.quotas(of: entity)
+            let after = new.quotas(of: entity)
             let whose = entity.parts.map {
                 "\($0.kind.name)=\($0.name.map { MetadataChangeLogger.clip($0.text) } ?? "(default)")"
             }

@@ -1,3 +1,5 @@
+@_exported import MartletClocks
+
 /// What clients need of an event loop. Only the loop's own thread may call it.
 ///
 /// A tick of a loop waits for events, handles them, runs the actions for the end of the tick, and then writes the output.
@@ -5,8 +7,7 @@
 public protocol EventLoopProtocol: AnyObject {
     /// The time at the start of this tick.
     var now: MonotonicTime { get }
-    /// Milliseconds since 1970.
-    var wallClockMs: Int64 { get }
+    var wallTime: WallTime { get }
     /// A number that is different in each tick.
     var tickCount: Int { get }
 

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletEtcdStore
 import MartletMetadata
 import MartletModelSupport
@@ -41,7 +42,8 @@ final class ModelBroker {
         guard isCaughtUp, !isProposing else { return }
         isProposing = true
         let value = ProposedChange.value(of: change.records)
-        log.propose(change.records, behind: follower.newestEntry, now: cluster.clock.now) { [self] outcome in
+        log.propose(change.records, behind: follower.newestEntry, now: WallTime(timestamp: cluster.clock.now)) {
+            [self] outcome in
             isProposing = false
             if case .stored = outcome {
                 stored += 1
@@ -55,7 +57,7 @@ final class ModelBroker {
 
     func writeSnapshot() {
         guard follower.newestEntry != .none else { return }
-        log.writeSnapshot(of: follower.image, now: cluster.clock.now) { [self] problem in
+        log.writeSnapshot(of: follower.image, now: WallTime(timestamp: cluster.clock.now)) { [self] problem in
             notes.add("\(cluster.clock.now): \(name) wrote a snapshot: \(problem ?? "done")")
         }
     }
@@ -63,7 +65,8 @@ final class ModelBroker {
     func eraseHistory() {
         guard follower.newestEntry != .none else { return }
         let end = follower.image.position.offset + 1
-        log.eraseHistory(before: end, keeping: follower.image, now: cluster.clock.now) { [self] problem in
+        log.eraseHistory(before: end, keeping: follower.image, now: WallTime(timestamp: cluster.clock.now)) {
+            [self] problem in
             notes.add("\(cluster.clock.now): \(name) erased all before \(end): \(problem ?? "done")")
             guard problem == nil else { return }
             let prefix = EtcdModelCluster.logSettings.prefix + "log/"

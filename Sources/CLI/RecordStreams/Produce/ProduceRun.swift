@@ -149,7 +149,7 @@ package final class ProduceRun {
 
     private func send(_ line: [UInt8]) {
         do throws(LineError) {
-            parser.nowMs = session.eventLoop.wallClockMs
+            parser.now = session.eventLoop.wallTime
             let record = try parser.record(line)
             lineNumber += 1
             producer.send(record) { [unowned self, lineNumber] in delivered(lineNumber, $0) }
@@ -190,7 +190,8 @@ package final class ProduceRun {
     private func delivered(_ line: Int, _ result: Result<RecordMetadata, ClientError>) {
         switch result {
         case .success(let metadata):
-            let (partition, offset) = (metadata.partition.partition, metadata.offset)
+            let partition = metadata.partition.partition
+            let offset = metadata.offset
             let earlier = places[partition] ?? (offset, offset)
             places[partition] = (min(earlier.first, offset), max(earlier.last, offset))
             if isTopicMissing { noteCreation() }

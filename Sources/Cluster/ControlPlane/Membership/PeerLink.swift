@@ -128,7 +128,7 @@ final class PeerLink {
         if var wait = reaction.connectAfter {
             if losses > PeerLink.hastyAttempts { wait = max(wait, PeerHealth.shortestWait) }
             if refusal != nil { wait = PeerHealth.longestWait }
-            if wait == 0 { open() } else { loop.schedule(after: .milliseconds(wait)) { [weak self] in self?.open() } }
+            if wait == 0 { open() } else { loop.schedule(after: wait) { [weak self] in self?.open() } }
         }
         if let judgement = reaction.judgement { judged(judgement) }
     }
@@ -139,7 +139,9 @@ extension PeerLink: ClientLinkHandler {
 
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
         if let response = PeerView(response: UnsafeRawBufferPointer(frame)) {
-            (view, losses, refusal) = (response, 0, nil)
+            view = response
+            losses = 0
+            refusal = nil
         }
     }
 
@@ -155,7 +157,8 @@ extension PeerLink: ClientLinkHandler {
                 "there is no secure connection to another broker",
                 metadata: ["broker": .init(peer.id.rawValue), "address": "\(peer.address)", "reason": "\(reason)"])
         }
-        (connection, refusal) = (nil, reason)
+        connection = nil
+        refusal = reason
         handle(.failed)
     }
 }

@@ -23,7 +23,9 @@ struct EmbeddedOpening {
     static func path(in directory: BrokerDirectory) -> String { "\(directory.path)/metadata" }
 
     init(context: BrokerContext, loop: EventLoop, jobs: PoolJobs) throws(StartupError) {
-        (self.context, self.loop, self.jobs) = (context, loop, jobs)
+        self.context = context
+        self.loop = loop
+        self.jobs = jobs
         let homes: [BrokerDirectory]
         do {
             // log.dirs may name a new directory before the one that has the metadata.
@@ -55,7 +57,7 @@ struct EmbeddedOpening {
             ?? UUID.random(using: &random).description
         EmbeddedLog.open(
             path, on: context.partitions.fileSystem, mayBeNew: !context.hasPartitions,
-            wasClosed: home.directory.wasCleanShutdown, now: loop.wallClockMs, jobs: jobs
+            wasClosed: home.directory.wasCleanShutdown, now: loop.wallTime, jobs: jobs
         ) { opened in
             switch opened {
             case .success(let metadataLog): follow(metadataLog, completion)

@@ -16,7 +16,10 @@ struct InterruptedMigrationToEtcd {
     init(
         context: BrokerContext, loop: EventLoop, jobs: PoolJobs, successor: LogSuccessor
     ) throws(StartupError) {
-        (self.context, self.loop, self.jobs, self.successor) = (context, loop, jobs, successor)
+        self.context = context
+        self.loop = loop
+        self.jobs = jobs
+        self.successor = successor
         settings = try context.clusterSettings(recorded: successor.address)
         if let configured = context.cluster?.address.name, configured != settings.address.name {
             throw StartupError(
@@ -36,7 +39,7 @@ struct InterruptedMigrationToEtcd {
         let log = Logger(label: "controller")
         log.info("the metadata of this broker is in etcd", metadata: ["store": "\(successor.address)"])
         // After a clean stop, the next start expects a closed journal.
-        journal.close(now: loop.wallClockMs) { _ in
+        journal.close(now: loop.wallTime) { _ in
             do {
                 if try context.directoryOfCluster() != nil { return completion(.success(settings)) }
                 log.warning("the move of the metadata to etcd was interrupted: it goes on now")

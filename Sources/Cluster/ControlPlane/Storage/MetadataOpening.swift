@@ -151,7 +151,7 @@ struct MetadataOpening {
                 switch taken {
                 case .success(let kept):
                     let home = Home(log: MovableLog(metadataLog, loop), jobs: jobs)
-                    let proposals = ProposalQueue(home.log, follower) { loop.wallClockMs }
+                    let proposals = ProposalQueue(home.log, follower) { loop.wallTime }
                     completion(.success(Opened(proposals: proposals, home: home, place: place, kept: kept)))
                 case .failure(let error):
                     completion(.failure(StartupError(.environment, "a log directory cannot be taken over: \(error)")))
@@ -192,7 +192,8 @@ struct MetadataOpening {
         jobs.run(
             { [context] in
                 Result {
-                    let (directories, fileSystem) = (context.directories, context.partitions.fileSystem)
+                    let directories = context.directories
+                    let fileSystem = context.partitions.fileSystem
                     var replays: [(directory: BrokerDirectory, replay: WriteAheadReplay)] = []
                     for directory in directories {
                         try marker?.write(into: directory)

@@ -80,7 +80,10 @@ final class MigrationToEtcd {
         case .preparing, .moving: return replies.add(reply)
         case .alone: break
         }
-        if !isDryRun { (state, address) = (.preparing, settings.address) }
+        if !isDryRun {
+            state = .preparing
+            address = settings.address
+        }
         do {
             try prepare(
                 settings: settings, store: store, etcd: try settings.makeClient(loop), isDryRun: isDryRun, reply: reply)
@@ -122,7 +125,8 @@ final class MigrationToEtcd {
         reply?(error)
         if isDryRun { return }
         log.warning("the metadata does not move to etcd", metadata: ["reason": "\(reason)"])
-        (state, address) = (.alone, nil)
+        state = .alone
+        address = nil
         replies.end(error)
     }
 
@@ -144,7 +148,7 @@ final class MigrationToEtcd {
 
     private func endJournal(_ successor: LogSuccessor, _ completion: @escaping () -> Void) {
         home.log.hold()
-        journal.move(to: successor, now: loop.wallClockMs) { [self] outcome in
+        journal.move(to: successor, now: loop.wallTime) { [self] outcome in
             switch outcome {
             case .moved: completion()
             case .refused(let reason):
@@ -181,7 +185,7 @@ final class MigrationToEtcd {
         state = .grown
         home.log.goOn(with: store.metadataLog)
         // After a clean stop, the next start expects a closed journal.
-        journal.close(now: loop.wallClockMs) { _ in }
+        journal.close(now: loop.wallTime) { _ in }
         log.info(
             "the metadata is in etcd now: other brokers can join. Later starts of this broker find it there by themselves",
             metadata: ["cluster": "\(address?.name ?? "")"])

@@ -34,13 +34,16 @@ package final class GroupCoordinatorService: ShardService {
     private var groupRules: GroupRules
 
     package init(shard: ShardContext, shared _: Void, peers: Peers<GroupCoordinatorService>) {
-        (loop, view, topics, writer) = (shard.loop, shard.view, shard.topics, shard.writer)
+        loop = shard.loop
+        view = shard.view
+        topics = shard.topics
+        writer = shard.writer
         self.peers = peers
         groupRules = view.groupRules
         groups = CoordinatorRegistry(topic: .groups, host: shard.partitions, writer: writer)
         series = GroupSeries(view.configurationAtStart.observability, shardCount: view.context.shardCount)
         groups.loadEnded = { [unowned self] in logLoaded() }
-        loop.repeat(every: .milliseconds(200)) { [unowned self] in self.notices.settle(at: self.loop.nowMs) }
+        loop.repeat(every: .milliseconds(200)) { [unowned self] in self.notices.settle(at: self.loop.now) }
     }
 
     package var apis: [ServedApi] {
@@ -76,7 +79,7 @@ package final class GroupCoordinatorService: ShardService {
         GroupMachine(
             image: view.image, rules: view.groupRules, patterns: Re2Patterns(),
             offload: { [unowned self] in run($0, for: partition) },
-            observer: { [unowned loop, notices] in notices.record($0, at: loop.nowMs) })
+            observer: { [unowned loop, notices] in notices.record($0, at: loop.now) })
     }
 
     private func run(_ job: AssignmentJob, for partition: Int32) {

@@ -51,8 +51,12 @@ final class RegistryWriter {
         _ controllerChannel: ControllerChannel,
         append: @escaping Append
     ) {
-        (self.loop, self.reader, self.workers) = (loop, reader, workers)
-        (self.topics, self.controllerChannel, self.append) = (topics, controllerChannel, append)
+        self.loop = loop
+        self.reader = reader
+        self.workers = workers
+        self.topics = topics
+        self.controllerChannel = controllerChannel
+        self.append = append
     }
 
     func write(
@@ -142,7 +146,7 @@ final class RegistryWriter {
     }
 
     private func store(_ decision: RegistryDecision, of write: Write, at offset: Int64, as leader: LocalSchemasLeader) {
-        guard let batch = BatchBuilder.batch(of: decision.records, timestamp: loop.wallClockMs) else {
+        guard let batch = BatchBuilder.batch(of: decision.records, timestamp: loop.wallTime.timestamp) else {
             return write.completion.finish(RegistryResponse(RegistryError(.schemaTooLarge, "The change is too large.")))
         }
         append(batch, offset, leader) { [self] outcome in

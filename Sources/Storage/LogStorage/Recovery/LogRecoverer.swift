@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletFiles
 import MartletRecords
 
@@ -22,7 +23,7 @@ struct CheckpointedStart {
 struct LogRecoverer {
     let location: LogLocation
     let configuration: LogConfiguration
-    let now: Int64
+    let now: WallTime
     var events: [LogEvent] = []
 
     var segments: [Segment] = []
@@ -64,7 +65,7 @@ struct LogRecoverer {
     var isLastSegmentUnindexed = false
 
     init(
-        location: LogLocation, configuration: LogConfiguration, now: Int64, wasCleanShutdown: Bool, defersSync: Bool,
+        location: LogLocation, configuration: LogConfiguration, now: WallTime, wasCleanShutdown: Bool, defersSync: Bool,
         events: [LogEvent] = []
     ) {
         self.defersSync = defersSync
@@ -224,7 +225,7 @@ extension LogRecoverer {
         let status = try disk { () throws(FileError) in try location.fileSystem.status(location.path(base, .log)) }
         if let status {
             segment.size = status.size
-            segment.createdAt = status.modified
+            segment.createdAt = WallTime(timestamp: status.modified)
             segment.lastModified = status.modified
             segment.areMissingTimestampsKnown = segment.isEmpty
         }

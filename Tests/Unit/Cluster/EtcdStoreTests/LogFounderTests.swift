@@ -2,6 +2,7 @@ import MartletBytes
 import MartletEtcdModels
 import MartletFiles
 import MartletMetadata
+import MartletTestSupport
 import Testing
 
 @testable import MartletEtcdStore

@@ -4,6 +4,7 @@ import MartletFiles
 import MartletLogModels
 import MartletLogStorage
 import MartletSimulatedDisk
+import MartletTestSupport
 import Testing
 
 @Suite struct SyncRoundsTests {

@@ -6,6 +6,7 @@ import MartletLogStorage
 import MartletRecords
 import MartletRuntime
 import MartletSimulatedDisk
+import MartletTestSupport
 import Testing
 
 @testable import MartletDiskScheduler

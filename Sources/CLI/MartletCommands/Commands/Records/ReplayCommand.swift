@@ -72,7 +72,7 @@ struct ReplayCommand: ParsableCommand {
 
     private func select(_ session: ClusterSession, completion: @escaping (RecordSelection) -> Void) {
         let numbers = partition.isEmpty ? Array(offsets.keys) : partition
-        let end = until?.position(nowMs: session.eventLoop.wallClockMs) ?? .latest
+        let end = until?.position(now: session.eventLoop.wallTime) ?? .latest
         let selection = PartitionSelection(topic: source, partitions: numbers.isEmpty ? nil : numbers)
         session.call({ session.admin.topics.find(selection, completion: $0) }) { partitions in
             let id = session.client.metadata.topics[source]?.id ?? .zero
@@ -128,7 +128,8 @@ struct RecordArgument: ExpressibleByArgument {
         guard parts.count == 2, let partition = Int32(parts[0]), let offset = Int64(parts[1]), partition >= 0,
             offset >= 0
         else { throw InvalidArgument("must be PARTITION:OFFSET, such as 0:17") }
-        (self.partition, self.offset) = (partition, offset)
+        self.partition = partition
+        self.offset = offset
     }
 
     var argumentText: String { "\(partition):\(offset)" }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletCollections
 import MartletCoordination
 import MartletKafkaMessages
@@ -56,7 +57,7 @@ struct ModernReconciler {
         let group = store.modern(name)
         guard group.state == .assigning, store.assignments[name] == nil else { return }
         if let end = store.initialDelays[name], end > effects.now.clock {
-            return effects.schedule(.consumerAssignment(name), after: end - effects.now.clock)
+            return effects.schedule(.consumerAssignment(name), after: (end - effects.now.clock).millisecondsRoundedUp)
         }
         let settings = store.settings(of: name)
         if let delay = group.assignment.targetDelay(interval: settings.assignmentInterval, now: effects.now.wall) {
@@ -89,14 +90,15 @@ struct ModernReconciler {
     }
 
     private func write(_ targets: [Name: PartitionSet], of job: AssignmentJob, effects: inout Effects<GroupMachine>) {
-        let (name, group) = (job.name, store.modern(job.name))
+        let name = job.name
+        let group = store.modern(job.name)
         let (changed, moved) = group.assignment.changes(to: targets, members: group.members.keys)
         for row in changed {
             store.write(.consumerTargetMember(name, member: row.id, row.target.targetValue), effects: &effects)
         }
         var value = ConsumerGroupTargetAssignmentMetadataValue()
         value.assignmentEpoch = job.group.epoch
-        value.assignmentTimestamp = effects.now.wall
+        value.assignmentTimestamp = effects.now.wall.timestamp
         store.write(.consumerTarget(name, value), effects: &effects)
         let partitions = targets.values.reduce(0) { $0 + $1.partitionCount }
         history.note(

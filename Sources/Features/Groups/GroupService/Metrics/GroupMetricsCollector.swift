@@ -30,7 +30,9 @@ final class GroupMetricsCollector {
     }
 
     init(_ loop: EventLoop, _ pool: BlockingPool, _ peers: Peers<GroupCoordinatorService>) {
-        (self.loop, self.pool, self.peers) = (loop, pool, peers)
+        self.loop = loop
+        self.pool = pool
+        self.peers = peers
     }
 
     func collect(completion: @escaping Reply) {
@@ -72,7 +74,7 @@ final class GroupMetricsCollector {
     }
 
     private func finish(_ reports: [GroupsReport], _ lags: [GroupLag], _ completion: Reply) {
-        let metrics = GroupMetrics(shards: reports, lags: lags, recordTimes: recordTimes, now: loop.wallClockMs)
+        let metrics = GroupMetrics(shards: reports, lags: lags, recordTimes: recordTimes, now: loop.wallTime)
         completion(.success(MetricsSection(metrics.write)))
     }
 }
