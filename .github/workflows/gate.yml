@@ -29,7 +29,7 @@ jobs:
       - name: Repeat the gate's own tests with the release
         run: |
           make build
-          MARTLET_BINARY="$PWD/.build/release/martlet" make test-gate PARTS=gate
+          MARTLET_BINARY="$PWD/.build/release/martlet" make test WITH_GATE=1 PARTS=gate
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs a tier of tests: `make test`, `make test-gate` and `make nightly` call this.
+"""Runs a tier of tests: `make test` and `make nightly` call this.
 
     run.py [--skip-build | --continue] quick|gate|nightly [PART...]
 

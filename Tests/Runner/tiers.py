@@ -272,7 +272,7 @@ QUICK_TESTS = [
 ]
 TIERS = {
     "quick": Tier("test", lambda: 1, [LINT, *QUICK_TESTS]),
-    "gate": Tier("test-gate", lambda: 1, [LINT, GATE, *QUICK_TESTS]),
+    "gate": Tier("test WITH_GATE=1", lambda: 1, [LINT, GATE, *QUICK_TESTS]),
     "nightly": Tier(
         "nightly",
         lambda: random.randrange(2, 1_000_000_000),
