@@ -75,8 +75,10 @@ example-lake: EXAMPLE_ENVIRONMENT = $(foreach name,KAFKA_HOME DEBEZIUM_HOME AVRO
 SWIFT_BUILD := GLIBC_TUNABLES=glibc.malloc.hugetlb=1 swift build
 # Without this option, the compiler checks the declarations of each unoptimized module twice.
 ONE_PASS := -Xswiftc -no-emit-module-separately-wmo
-# The one build of "run" and "test". Package.swift lists the modules that it optimizes.
-BUILD_DEVELOPMENT := MARTLET_BUILD=development $(SWIFT_BUILD) -c release --scratch-path .build/development $(ONE_PASS) \
+# The compiler does not check its own intermediate code. It still does so for a release.
+NO_SELF_CHECKS := -Xswiftc -Xfrontend -Xswiftc -sil-verify-none -Xswiftc -Xfrontend -Xswiftc -disable-llvm-verify
+# The one build of "run" and "test". Package.swift says which modules it optimizes.
+BUILD_DEVELOPMENT := MARTLET_BUILD=development $(SWIFT_BUILD) -c release --scratch-path .build/development $(ONE_PASS) $(NO_SELF_CHECKS) \
 	-Xswiftc -enable-testing -Xswiftc -gline-tables-only -Xcxx -gline-tables-only --no-color-diagnostics
 # Swift's driver always asks for -lstdc++. The linker finds only the archive in this folder, and takes what is used of it.
 # Loading the shared library would cost each process 1 MB of resident memory.
@@ -89,7 +91,7 @@ RELEASE := -c release --scratch-path .build/optimized --static-swift-stdlib -Xsw
 PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -Xswiftc -enforce-exclusivity=unchecked \
 	-Xswiftc -Xfrontend -Xswiftc -assume-single-threaded -Xswiftc -gline-tables-only --no-color-diagnostics
 # Not optimized, but compiled a module at a time as a release is, which is faster than a debug build.
-SANITIZED := --build-tests -c release $(ONE_PASS) -Xswiftc -Onone -Xswiftc -enable-testing -Xswiftc -gline-tables-only --no-color-diagnostics
+SANITIZED := --build-tests -c release $(ONE_PASS) $(NO_SELF_CHECKS) -Xswiftc -Onone -Xswiftc -enable-testing -Xswiftc -gline-tables-only --no-color-diagnostics
 COMMIT_SOURCE := Sources/System/CProgram/commit.c
 
 build-development: toolchain build-packages commit ## Build .build/bin/martlet, which "run" and "test" share
@@ -148,7 +150,7 @@ $(EARLIER_RELEASE):
 
 # ---- The tiers of tests ----
 
-.PHONY: test test-gate nightly
+.PHONY: test nightly
 
 PYTEST_FLAGS ?=
 PARTS ?=
@@ -161,11 +163,10 @@ RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
 # Gives the second argument if PARTS selects the part in the first one. PARTS may also have options of the runner.
 for_part = $(if $(filter $(1),$(or $(filter-out --%,$(PARTS)),$(1))),$(2))
 
-test: test-tools ## Install what is missing, then lint and run the quick tests, with real clients (minutes)
-	$(RUN_TIER) quick $(PARTS)
+GATE_TOOLS := java-packages download-seaweedfs .build/examples/messaging/installed
 
-test-gate: test-tools java-packages download-seaweedfs .build/examples/messaging/installed ## Run "test" and what CI adds to it: the conformance suite, Java's client, Kafka's tools, S3 servers, an example
-	$(RUN_TIER) gate $(PARTS)
+test: test-tools $(if $(WITH_GATE),$(GATE_TOOLS)) ## Install what is missing, then lint and run the quick tests, with real clients (WITH_GATE=1: also what CI adds)
+	$(RUN_TIER) $(if $(WITH_GATE),gate,quick) $(PARTS)
 
 nightly: ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (hours)
 nightly: test-tools java-packages client-tools console-tools container-tools all-examples download-opensearch download-seaweedfs \
@@ -174,7 +175,12 @@ nightly: test-tools java-packages client-tools console-tools container-tools all
 
 # ---- Single kinds of tests ----
 
-.PHONY: test-swift test-fuzz test-sanitized test-acceptance test-examples fuzz soak damage simulate campaign planted reference conformance
+.PHONY: test-module test-swift test-fuzz test-sanitized test-acceptance test-examples fuzz soak damage simulate campaign planted reference conformance
+
+test-module: test-tools ## Build only one module with its tests, and run the quick ones (MODULE=LogStorage)
+	@find Tests -type d -name '$(MODULE)Tests' -path 'Tests/*' | grep -q . || { echo 'MODULE has to name a module with tests, as in MODULE=LogStorage' >&2; exit 1; }
+	MARTLET_TESTED_MODULE=$(MODULE) $(BUILD_DEVELOPMENT) --product martletPackageTests
+	$(TEST_ENVIRONMENT) MARTLET_SEED=$(or $(MARTLET_SEED),1) .build/development/release/$(SWIFT_TESTS)
 
 test-swift: test-tools java-packages download-seaweedfs build-tests ## Run all tests of the Swift packages, of every tier
 	$(TEST_ENVIRONMENT) TEST_TIER=nightly .build/bin/$(SWIFT_TESTS)

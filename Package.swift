@@ -1,142 +1,21 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// docs/internals/ARCHITECTURE.md has a diagram of these layers. A target imports only what it depends on here.
+// The targets come first, from the lowest layer up. docs/internals/ARCHITECTURE.md has a diagram of the layers.
+// Each target names its folder and the targets that it may import. The functions that make them are at the end.
 
-let strict: [SwiftSetting] = [
-    .treatAllWarnings(as: .error),
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("MemberImportVisibility"),
-]
-/// The libraries for other packages.
-let libraryProducts = ["MartletAdmin", "MartletClient", "MartletSchemas", "MartletStreams", "MartletTesting"]
-/// The programs in `Tools`.
-let toolProducts = ["ClientExerciser", "MessageGenerator", "PlantedBugs", "Simulate"]
-/// For `libraryProducts`: their async functions run where the caller does, and their API has no type of an inner module.
-let product: [SwiftSetting] = [
-    .enableUpcomingFeature("NonisolatedNonsendingByDefault"), .enableUpcomingFeature("InternalImportsByDefault"),
-]
 /// The Makefile sets this for the builds that have tests: `development`, `simulators`, `fuzz`, `address` and `thread`.
 /// It is nil for a release, for a plain `swift build`, and in a package that depends on this one.
 let variant = Context.environment["MARTLET_BUILD"]
-/// The targets that the build of `make run` and `make test` optimizes, because they run for each record or request.
-/// The others compile in a quarter of the time without optimization.
-let optimizedInDevelopment: Set = [
-    "Authorization", "AvroSchemas", "Benchmarking", "BrokerCore", "BugInjection", "Bytes", "Clocks", "ConsoleService",
-    "Coordination", "DiskScheduler", "Files", "FilterLanguage", "GroupCoordinator", "GroupService", "JSONSchemas",
-    "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
-    "MartletMetrics", "Metadata", "Networking", "Partitions", "Quotas", "RecordStreams", "Records", "RegistryProtocol",
-    "Replication", "Runtime", "SchemaCore", "ShareDelivery", "ShareService", "SimulatedDisk", "TLS", "TextFormats",
-    "TopicRecords", "WriteAheadLog",
-]
-/// Targets that do nothing for each record or request. Even a release compiles them without optimization.
-let unoptimized: Set = [
-    "ArgumentParsing", "Broker", "CommandSession", "DeclarationFiles", "Declarations", "Diagnostics", "EtcdGateway",
-    "HTTPClient", "MartletCommands", "MartletConfiguration", "MirrorService", "ObjectStorage", "ObjectStoreGateway",
-    "OfflineTools", "OpenIDConnect", "RemoteService", "SchemaClient", "ServerEnvironment", "YAML",
-]
-/// Targets that are not on the path of a plain produce or fetch. A release optimizes them for size, which saves memory.
-let optimizedForSize: Set = [
-    "AdminCore", "AvroSchemas", "BalancerService", "Balancing", "ClientTelemetry", "ConsoleService", "ControlPlane",
-    "Controller", "EmbeddedStore", "EtcdStore", "GroupCoordinator", "HTTPServer", "JSONSchemas", "KafkaMessages",
-    "KafkaToolSyntax", "KafkaTools", "MirrorController",
-    "LagHistory", "LagHistoryService", "Metadata", "MirrorTools", "Mirroring", "OTLPMetrics", "ProtobufSchemas",
-    "RegistryProtocol", "RegistryService", "RemoteStorage", "SASL", "SchemaRegistry", "ServerAdmin",
-    "TelemetryService",
-]
 /// A library is linked where it is first named, and libssl has to come before libcrypto.
 let openSSL = [":libssl.a", ":libcrypto.a"]
+/// For the libraries of other packages: their async functions run where the caller does, and their API has no type of an
+/// inner module.
+let productSettings: [SwiftSetting] = [
+    .enableUpcomingFeature("NonisolatedNonsendingByDefault"), .enableUpcomingFeature("InternalImportsByDefault"),
+]
 
-/// This manifest and the documents call a target by the name of its folder.
-func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
-
-/// The name by which code imports a target: `MartletBytes` for the folder `Bytes`, and `CMartletZlib` for `CZlib`.
-///
-/// SwiftPM refuses a program if any two of its packages have targets of the same name, even targets that it does not use.
-func moduleName(_ path: String) -> String {
-    let folder = name(path)
-    if folder.lowercased().hasPrefix("martlet") || folder.hasPrefix("CMartlet") { return folder }
-    let isC = folder.hasPrefix("C") && folder.dropFirst().first?.isUppercase == true
-    return isC ? "CMartlet" + folder.dropFirst() : "Martlet" + folder
-}
-
-func modules(_ folders: [String]) -> [Target.Dependency] { folders.map { .target(name: moduleName($0)) } }
-
-/// The compiler's options for a target in the configuration `release`, where SwiftPM's default is `-O`.
-func optimization(of target: String) -> [String] {
-    let uncheckedExclusivity = "-enforce-exclusivity=unchecked"
-    switch variant {
-    case "development":
-        return optimizedInDevelopment.contains(target) ? [uncheckedExclusivity] : ["-Onone"]
-    case nil where unoptimized.contains(target):
-        return ["-Onone"]
-    case nil where optimizedForSize.contains(target):
-        return ["-Osize"]
-    case nil where target == "MartletStreams":
-        // The second option lets an application specialize the generic operators for its types. That saves a quarter of
-        // the time for a record.
-        return [uncheckedExclusivity, "-cross-module-optimization"]
-    case nil where (libraryProducts + ["KafkaClientCore", "POSIXEventLoop"]).contains(target):
-        // `make build` sets this for all modules, but another package does not. Its client would then make dozens of
-        // these checks for each record.
-        return [uncheckedExclusivity]
-    default:
-        return []
-    }
-}
-
-func swiftSettings(_ path: String) -> [SwiftSetting] {
-    let target = name(path)
-    var settings = strict
-    if libraryProducts.contains(target) { settings += product }
-    if target == "BugInjection", variant != nil { settings.append(.define("SMALL_THRESHOLDS")) }
-    let flags = optimization(of: target)
-    if !flags.isEmpty { settings.append(.unsafeFlags(flags, .when(configuration: .release))) }
-    return settings
-}
-
-func library(_ path: String, _ dependencies: [String] = [], links: [String] = []) -> Target {
-    .target(
-        name: moduleName(path), dependencies: modules(dependencies), path: "Sources/\(path)", exclude: ["README.md"],
-        swiftSettings: swiftSettings(path), linkerSettings: links.map { .linkedLibrary($0) })
-}
-
-func cLibrary(_ path: String, _ dependencies: [String] = [], links: [String] = [], exclude: [String] = [])
-    -> Target
-{
-    .target(
-        name: moduleName(path), dependencies: modules(dependencies), path: "Sources/\(path)",
-        exclude: ["README.md"] + exclude,
-        cSettings: [.define("_GNU_SOURCE")], linkerSettings: links.map { .linkedLibrary($0) })
-}
-
-/// No `pkgConfig`, which would link it dynamically. If the library is missing, its header's error names the package to install.
-func systemLibrary(_ path: String) -> Target { .systemLibrary(name: moduleName(path), path: "Sources/\(path)") }
-
-func executable(_ path: String, _ dependencies: [String] = [], exclude: [String] = []) -> Target {
-    // The program contains the Swift runtime, as a release does. SwiftPM's option for that would apply to the tests too.
-    let containsRuntime = name(path) == "martlet" && variant == "development"
-    return .executableTarget(
-        name: moduleName(path), dependencies: modules(dependencies), path: path, exclude: exclude,
-        swiftSettings: swiftSettings(path),
-        linkerSettings: containsRuntime ? [.unsafeFlags(["-static-stdlib"])] : [])
-}
-
-/// The tests of a target, at the same path below `Tests/Unit`.
-func tests(_ path: String, _ dependencies: [String] = [], exclude: [String] = [], resources: [Resource] = [])
-    -> Target
-{
-    .testTarget(
-        name: "\(name(path))Tests", dependencies: modules([path, "TestSupport"] + dependencies),
-        path: "Tests/Unit/\(path)Tests", exclude: exclude, resources: resources,
-        swiftSettings: swiftSettings("\(path)Tests"))
-}
-
-func testSupport(_ path: String, _ dependencies: [String] = [], exclude: [String] = []) -> Target {
-    .target(
-        name: moduleName(path), dependencies: modules(dependencies), path: "Tests/\(path)", exclude: exclude,
-        swiftSettings: swiftSettings(path))
-}
+// MARK: - Targets
 
 /// C code and C libraries.
 let systemTargets: [Target] = [
@@ -151,6 +30,7 @@ let systemTargets: [Target] = [
     systemLibrary("System/CYaml"),
     systemLibrary("System/CSQLite"),
     cLibrary("System/CProgram"),
+    cLibrary("System/CProgramInfo"),
     cLibrary("System/CMicrohttpd", ["CMartletSystem"]),
     cLibrary("System/CCurl", ["CMartletSystem"]),
     cLibrary("System/CKerberos", ["CMartletSystem"]),
@@ -160,43 +40,43 @@ let systemTargets: [Target] = [
 
 /// Libraries that know nothing of Kafka.
 let supportTargets: [Target] = [
-    library("Support/Bytes"),
+    library("Support/Bytes", development: .speed),
     tests("Support/Bytes"),
-    library("Support/Clocks"),
+    library("Support/Clocks", development: .speed),
     tests("Support/Clocks", ["Bytes"]),
-    library("Support/MartletCollections"),
+    library("Support/MartletCollections", development: .speed),
     tests("Support/MartletCollections"),
     library("Support/MartletLogging", ["CMartletLinux", "Clocks", "TextFormats"]),
     tests("Support/MartletLogging"),
-    library("Support/MartletMetrics"),
+    library("Support/MartletMetrics", development: .speed),
     tests("Support/MartletMetrics"),
-    library("Support/TextFormats"),
+    library("Support/TextFormats", development: .speed),
     tests("Support/TextFormats"),
-    library("Support/YAML", ["CYaml"], links: [":libyaml.a"]),
+    library("Support/YAML", ["CYaml"], links: [":libyaml.a"], release: .unoptimized),
     tests("Support/YAML"),
     library("Support/PlainText", ["TextFormats"]),
     library("Support/RegularExpressions", ["CRe2"]),
     library("Support/Cryptography", ["COpenSSL"], links: openSSL),
-    library("Support/BugInjection"),
-    library("Support/Files", ["Bytes", "CMartletLinux"]),
+    library("Support/BugInjection", development: .speed, settings: variant == nil ? [] : [.define("SMALL_THRESHOLDS")]),
+    library("Support/Files", ["Bytes", "CMartletLinux"], development: .speed),
     tests("Support/Files", ["Bytes", "SimulatedDisk"]),
-    library("Support/Networking", ["Bytes", "Clocks"]),
-    library("Support/POSIXEventLoop", ["Bytes", "MartletCollections", "Networking"]),
-    library("Support/Runtime", ["Bytes", "CMartletLinux", "MartletCollections", "Networking"]),
+    library("Support/Networking", ["Bytes", "Clocks"], development: .speed),
+    library("Support/POSIXEventLoop", ["Bytes", "MartletCollections", "Networking"], release: .speedInOtherPackages),
+    library("Support/Runtime", ["Bytes", "CMartletLinux", "MartletCollections", "Networking"], development: .speed),
     tests("Support/Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
-    library("Support/TLS", ["Bytes", "COpenSSL", "Networking", "PlainText"], links: openSSL),
+    library("Support/TLS", ["Bytes", "COpenSSL", "Networking", "PlainText"], links: openSSL, development: .speed),
     tests("Support/TLS", ["CertificatePrincipals", "Runtime"]),
     library("Support/CertificatePrincipals", ["RegularExpressions", "TLS"]),
-    library("Support/HTTPServer", ["CMicrohttpd", "MartletLogging", "Runtime"]),
+    library("Support/HTTPServer", ["CMicrohttpd", "MartletLogging", "Runtime"], release: .size),
     tests("Support/HTTPServer", ["Runtime"]),
-    library("Support/HTTPClient", ["CCurl", "Networking", "TextFormats"]),
+    library("Support/HTTPClient", ["CCurl", "Networking", "TextFormats"], release: .unoptimized),
     tests("Support/HTTPClient", ["HTTPServer", "Runtime"]),
-    library("Support/ObjectStorage", ["TextFormats"]),
+    library("Support/ObjectStorage", ["TextFormats"], release: .unoptimized),
     tests("Support/ObjectStorage", ["BucketModels", "Bytes", "ModelSupport"]),
     library(
         "Support/ObjectStoreGateway",
         ["CExpat", "Cryptography", "Files", "HTTPClient", "ObjectStorage", "PlainText", "Runtime", "TextFormats"],
-        links: [":libexpat.a"]),
+        links: [":libexpat.a"], release: .unoptimized),
     tests(
         "Support/ObjectStoreGateway",
         [
@@ -207,17 +87,17 @@ let supportTargets: [Target] = [
 
 /// Kafka's protocol and record format.
 let wireTargets: [Target] = [
-    library("Wire/KafkaProtocol", ["Bytes"]),
+    library("Wire/KafkaProtocol", ["Bytes"], development: .speed),
     tests("Wire/KafkaProtocol", ["Bytes", "CAllocations"]),
-    library("Wire/KafkaMessages", ["Bytes", "KafkaProtocol"]),
+    library("Wire/KafkaMessages", ["Bytes", "KafkaProtocol"], development: .speed, release: .size),
     tests(
         "Wire/KafkaMessages", ["Bytes", "CAllocations", "KafkaProtocol", "MessageCodecs", "MessageGenerator"],
         resources: [.copy("Resources/vectors.txt")]),
     library(
         "Wire/Records", ["Bytes", "CLz4", "CMartletSystem", "CSnappy", "CZlib", "CZstd", "Clocks"],
-        links: [":libzstd.a", ":liblz4.a", ":libsnappy.a", ":libz.a", "stdc++"]),
+        links: [":libzstd.a", ":liblz4.a", ":libsnappy.a", ":libz.a", "stdc++"], development: .speed),
     tests("Wire/Records", ["Bytes", "CAllocations", "CMartletSystem"], resources: [.copy("Interop")]),
-    library("Wire/SASL", ["Clocks", "Cryptography", "TextFormats"]),
+    library("Wire/SASL", ["Clocks", "Cryptography", "TextFormats"], release: .size),
     tests("Wire/SASL", ["TextFormats"]),
     library("Wire/Kerberos", ["CKerberos", "Clocks", "POSIXEventLoop", "SASL"]),
     library("Wire/KerberosPrincipals", ["RegularExpressions", "SASL"]),
@@ -226,11 +106,12 @@ let wireTargets: [Target] = [
 
 /// Logs and their replication.
 let storageTargets: [Target] = [
-    library("Storage/WriteAheadLog", ["BugInjection", "Bytes", "Files", "Records"]),
+    library("Storage/WriteAheadLog", ["BugInjection", "Bytes", "Files", "Records"], development: .speed),
     tests("Storage/WriteAheadLog", ["Bytes", "Files", "SimulatedDisk"]),
     library(
         "Storage/LogStorage",
-        ["BugInjection", "Bytes", "Clocks", "Files", "MartletCollections", "Records", "WriteAheadLog"]),
+        ["BugInjection", "Bytes", "Clocks", "Files", "MartletCollections", "Records", "WriteAheadLog"],
+        development: .speed),
     tests(
         "Storage/LogStorage",
         ["BugInjection", "Bytes", "Files", "LogModels", "ModelSupport", "Records", "SimulatedDisk", "WriteAheadLog"]),
@@ -239,17 +120,19 @@ let storageTargets: [Target] = [
         [
             "BugInjection", "Bytes", "Files", "LogStorage", "MartletCollections", "MartletLogging", "MartletMetrics",
             "Runtime", "WriteAheadLog",
-        ]),
+        ], development: .speed),
     tests(
         "Storage/DiskScheduler", ["Bytes", "Files", "LogModels", "LogStorage", "Records", "Runtime", "SimulatedDisk"]),
-    library("Storage/Replication", ["BugInjection", "Bytes", "Clocks", "LogStorage", "MartletCollections"]),
+    library(
+        "Storage/Replication", ["BugInjection", "Bytes", "Clocks", "LogStorage", "MartletCollections"],
+        development: .speed),
     tests("Storage/Replication", ["Bytes", "ModelSupport", "PartitionModels", "Records"]),
     library(
         "Storage/Partitions",
         [
             "BugInjection", "Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletCollections",
             "MartletConfiguration", "MartletLogging", "Metadata", "Records", "Replication", "Runtime",
-        ]),
+        ], development: .speed),
     tests(
         "Storage/Partitions",
         [
@@ -260,62 +143,67 @@ let storageTargets: [Target] = [
 
 /// Settings, metadata, the controller, and where the metadata is stored.
 let clusterTargets: [Target] = [
-    library("Cluster/MartletConfiguration", ["Cryptography", "RegularExpressions", "SASL", "TextFormats"]),
+    library(
+        "Cluster/MartletConfiguration", ["Cryptography", "RegularExpressions", "SASL", "TextFormats"],
+        release: .unoptimized),
     tests("Cluster/MartletConfiguration", ["SASL", "TextFormats"]),
     library(
         "Cluster/Metadata",
-        ["Bytes", "Clocks", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL", "TextFormats"]),
+        ["Bytes", "Clocks", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL", "TextFormats"],
+        development: .speed, release: .size),
     tests("Cluster/Metadata", ["Bytes", "MartletCollections", "MartletConfiguration", "SASL"]),
     library(
         "Cluster/Controller",
         [
             "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "MartletConfiguration", "Metadata", "Networking", "RegularExpressions", "SASL",
-        ]),
+        ], release: .size),
     tests(
         "Cluster/Controller",
         [
             "Authorization", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
             "Metadata", "MirrorController", "Mirroring",
         ]),
-    library("Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "Metadata"]),
+    library(
+        "Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "Metadata"],
+        release: .size),
     tests(
         "Cluster/EmbeddedStore", ["Bytes", "EmbeddedStoreModels", "Files", "Metadata", "ModelSupport", "SimulatedDisk"]),
     library(
         "Cluster/EtcdStore",
-        ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "MartletCollections", "Metadata", "SASL"]),
+        ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "MartletCollections", "Metadata", "SASL"],
+        release: .size),
     tests("Cluster/EtcdStore", ["Bytes", "EtcdModels", "Files", "Metadata", "ModelSupport", "SASL"]),
-    library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"]),
+    library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"], release: .unoptimized),
     tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
     library(
         "Cluster/ControlPlane",
         [
             "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "EmbeddedStore", "EtcdGateway",
             "EtcdStore", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
-            "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
-            "Partitions", "Quotas", "Replication", "Runtime", "SASL", "TLS",
-        ]),
+            "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions",
+            "Quotas", "Replication", "Runtime", "SASL", "TLS",
+        ], release: .size),
 ]
 
 /// The broker.
 let serverTargets: [Target] = [
-    library("Server/Authorization", ["Bytes", "KafkaMessages", "KafkaProtocol", "Metadata", "Networking"]),
-    library("Server/Quotas", ["Bytes", "Metadata", "Networking"]),
+    library(
+        "Server/Authorization", ["Bytes", "KafkaMessages", "KafkaProtocol", "Metadata", "Networking"],
+        development: .speed),
+    library("Server/Quotas", ["Bytes", "Metadata", "Networking"], development: .speed),
     tests("Server/Quotas", ["Bytes", "Metadata"]),
-    library("Server/Coordination", ["Bytes", "Clocks", "KafkaProtocol", "MartletCollections"]),
+    library("Server/Coordination", ["Bytes", "Clocks", "KafkaProtocol", "MartletCollections"], development: .speed),
     tests("Server/Coordination", ["Bytes", "KafkaProtocol"]),
     library(
         "Server/BrokerCore",
         [
             "Authorization", "BugInjection", "Bytes", "CertificatePrincipals", "Controller", "Coordination",
-            "Cryptography", "DiskScheduler",
-            "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "HTTPServer", "KafkaConnections", "KafkaMessages",
-            "KafkaProtocol", "Kerberos", "KerberosPrincipals", "LogStorage", "MartletCollections",
-            "MartletConfiguration", "MartletLogging",
-            "MartletMetrics", "Metadata", "ObjectStorage", "Partitions", "Quotas", "Records",
-            "Replication", "Runtime",
-            "SASL", "TLS", "TextFormats",
-        ]),
+            "Cryptography", "DiskScheduler", "EtcdGateway", "EtcdStore", "Files", "HTTPClient", "HTTPServer",
+            "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Kerberos", "KerberosPrincipals", "LogStorage",
+            "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
+            "ObjectStorage", "Partitions", "Quotas", "Records", "Replication", "Runtime", "SASL", "TLS", "TextFormats",
+        ], development: .speed),
     library(
         "Server/Broker",
         [
@@ -324,7 +212,7 @@ let serverTargets: [Target] = [
             "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "MirrorService",
             "Partitions", "RegistryService", "RemoteService", "Replication", "Runtime", "SASL", "SchemaRegistry",
             "ShareService", "TLS", "TelemetryService", "TransactionService",
-        ]),
+        ], release: .unoptimized),
     tests(
         "Server/Broker",
         [
@@ -338,7 +226,7 @@ let serverTargets: [Target] = [
 
 /// What the broker offers besides Produce and Fetch.
 let featuresTargets: [Target] = [
-    library("Features/Console/OpenIDConnect", ["Cryptography", "TextFormats"]),
+    library("Features/Console/OpenIDConnect", ["Cryptography", "TextFormats"], release: .unoptimized),
     tests("Features/Console/OpenIDConnect", ["TextFormats"]),
     cLibrary("Features/Console/CConsoleFiles", exclude: ["openapi.json", "web"]),
     library(
@@ -349,14 +237,14 @@ let featuresTargets: [Target] = [
             "KafkaProtocol", "MartletCollections", "MartletConfiguration", "MartletLogging", "Metadata", "Mirroring",
             "OpenIDConnect", "PlainText", "Records", "RegistryProtocol", "RegistryService", "Runtime", "SASL",
             "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin", "TextFormats", "TopicRecords",
-        ]),
+        ], development: .speed, release: .size),
     tests("Features/Console/ConsoleService", ["Bytes", "HTTPServer", "TextFormats", "TopicRecords"]),
     library(
         "Features/Groups/GroupCoordinator",
         [
             "BugInjection", "Bytes", "Clocks", "Coordination", "KafkaMessages", "KafkaProtocol", "LagHistory",
             "MartletCollections", "MartletConfiguration", "Metadata", "TextFormats",
-        ]),
+        ], development: .speed, release: .size),
     tests(
         "Features/Groups/GroupCoordinator",
         [
@@ -369,22 +257,21 @@ let featuresTargets: [Target] = [
             "Authorization", "BrokerCore", "Bytes", "Controller", "Coordination", "GroupCoordinator", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "Partitions", "RegularExpressions", "Replication", "Runtime",
-        ]),
-    library("Features/LagHistory/LagHistory", ["Bytes"]),
+        ], development: .speed),
+    library("Features/LagHistory/LagHistory", ["Bytes"], release: .size),
     tests("Features/LagHistory/LagHistory", ["Bytes"]),
     library(
         "Features/LagHistory/LagHistoryService",
         [
             "Authorization", "BrokerCore", "Bytes", "Coordination", "GroupCoordinator", "GroupService", "KafkaMessages",
             "KafkaProtocol", "LagHistory", "MartletConfiguration", "Metadata", "Partitions", "Replication", "Runtime",
-        ]),
+        ], release: .size),
     library(
         "Features/Shares/ShareDelivery",
         [
             "BugInjection", "Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration",
-            "Records", "TextFormats",
-        ]),
+            "MartletConfiguration", "Records", "TextFormats",
+        ], development: .speed),
     library(
         "Features/Shares/ShareService",
         [
@@ -392,7 +279,7 @@ let featuresTargets: [Target] = [
             "GroupService", "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections",
             "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Quotas", "Records",
             "Replication", "Runtime", "ShareDelivery", "TextFormats",
-        ]),
+        ], development: .speed),
     tests(
         "Features/Shares/ShareDelivery",
         ["Bytes", "DeferralModels", "KafkaMessages", "KafkaProtocol", "ModelSupport", "Records"]),
@@ -415,14 +302,15 @@ let featuresTargets: [Target] = [
         ]),
     library(
         "Features/Mirrors/Mirroring",
-        ["Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"]),
+        ["Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Records"],
+        release: .size),
     tests("Features/Mirrors/Mirroring", ["Bytes", "KafkaMessages", "KafkaProtocol", "Records"]),
     library(
         "Features/Mirrors/MirrorController",
         [
             "BugInjection", "Bytes", "Controller", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "MartletConfiguration", "Metadata", "Mirroring", "SASL",
-        ]),
+        ], release: .size),
     library(
         "Features/Mirrors/MirrorService",
         [
@@ -430,15 +318,14 @@ let featuresTargets: [Target] = [
             "GroupCoordinator", "GroupService", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
             "MartletMetrics", "Metadata", "MirrorController", "Mirroring", "Partitions", "Records", "RegistryProtocol",
-            "RegistryService",
-            "Replication", "Runtime", "SASL", "SchemaRegistry", "ServerAdmin", "TextFormats",
-        ]),
+            "RegistryService", "Replication", "Runtime", "SASL", "SchemaRegistry", "ServerAdmin", "TextFormats",
+        ], release: .unoptimized),
     library(
         "Features/Remote/RemoteStorage",
         [
             "BugInjection", "Bytes", "Clocks", "Controller", "LogStorage", "MartletCollections", "MartletConfiguration",
             "Metadata", "ObjectStorage", "Records",
-        ]),
+        ], release: .size),
     tests(
         "Features/Remote/RemoteStorage", ["Bytes", "LogStorage", "MartletConfiguration", "Metadata", "ObjectStorage"]),
     library(
@@ -447,23 +334,23 @@ let featuresTargets: [Target] = [
             "Authorization", "BrokerCore", "Bytes", "Controller", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
             "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "ObjectStorage", "ObjectStoreGateway", "Partitions", "PlainText", "RemoteStorage", "Replication", "Runtime",
-        ]),
-    library("Features/Balancer/Balancing", ["BugInjection", "Bytes", "PlainText"]),
+        ], release: .unoptimized),
+    library("Features/Balancer/Balancing", ["BugInjection", "Bytes", "PlainText"], release: .size),
     tests("Features/Balancer/Balancing", ["Bytes"]),
     library(
         "Features/Balancer/BalancerService",
         [
             "Authorization", "Balancing", "BrokerCore", "Bytes", "Controller", "KafkaConnections", "KafkaMessages",
-            "KafkaProtocol", "LogStorage",
-            "MartletConfiguration", "MartletLogging", "Metadata", "Partitions", "Runtime",
-        ]),
-    library("Features/Telemetry/OTLPMetrics", ["Bytes"]),
+            "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata", "Partitions",
+            "Runtime",
+        ], release: .size),
+    library("Features/Telemetry/OTLPMetrics", ["Bytes"], release: .size),
     library(
         "Features/Telemetry/ClientTelemetry",
         [
             "Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "OTLPMetrics", "Records",
             "RegularExpressions",
-        ]),
+        ], release: .size),
     tests(
         "Features/Telemetry/ClientTelemetry",
         ["AdminCore", "Bytes", "KafkaMessages", "KafkaProtocol", "Records", "ServerAdmin"]),
@@ -472,21 +359,27 @@ let featuresTargets: [Target] = [
         [
             "Authorization", "BrokerCore", "Bytes", "ClientTelemetry", "Controller", "KafkaMessages", "KafkaProtocol",
             "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Runtime",
-        ]),
-    library("Features/Registry/SchemaCore", ["TextFormats"]),
-    library("Features/Registry/AvroSchemas", ["SchemaCore", "TextFormats"]),
+        ], release: .size),
+    library("Features/Registry/SchemaCore", ["TextFormats"], development: .speed),
+    library("Features/Registry/AvroSchemas", ["SchemaCore", "TextFormats"], development: .speed, release: .size),
     tests("Features/Registry/AvroSchemas", ["Bytes", "SchemaCore", "TextFormats"], exclude: ["Tables"]),
-    library("Features/Registry/ProtobufSchemas", ["CProtobuf", "MartletCollections", "SchemaCore", "TextFormats"]),
+    library(
+        "Features/Registry/ProtobufSchemas", ["CProtobuf", "MartletCollections", "SchemaCore", "TextFormats"],
+        release: .size),
     tests("Features/Registry/ProtobufSchemas", ["SchemaCore", "TextFormats"], exclude: ["Tables"]),
-    library("Features/Registry/JSONSchemas", ["RegularExpressions", "SchemaCore", "TextFormats"]),
+    library(
+        "Features/Registry/JSONSchemas", ["RegularExpressions", "SchemaCore", "TextFormats"], development: .speed,
+        release: .size),
     tests("Features/Registry/JSONSchemas", ["SchemaCore", "TextFormats"], exclude: ["Tables"]),
-    library("Features/Registry/RegistryProtocol", ["Bytes", "Cryptography", "Records", "SchemaCore", "TextFormats"]),
+    library(
+        "Features/Registry/RegistryProtocol", ["Bytes", "Cryptography", "Records", "SchemaCore", "TextFormats"],
+        development: .speed, release: .size),
     library(
         "Features/Registry/SchemaRegistry",
         [
             "AvroSchemas", "Bytes", "JSONSchemas", "MartletCollections", "MartletConfiguration", "ProtobufSchemas",
             "Records", "RegistryProtocol", "SchemaCore", "TextFormats",
-        ]),
+        ], release: .size),
     library(
         "Features/Registry/RegistryService",
         [
@@ -494,7 +387,7 @@ let featuresTargets: [Target] = [
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
             "MartletMetrics", "Metadata", "Partitions", "Records", "RegistryProtocol", "Replication", "Runtime", "SASL",
             "SchemaCore", "SchemaRegistry",
-        ]),
+        ], release: .size),
 ]
 
 /// The client of Swift programs, of the commands and of mirrors.
@@ -504,14 +397,14 @@ let clientTargets: [Target] = [
         [
             "Bytes", "Cryptography", "HTTPClient", "KafkaMessages", "KafkaProtocol", "Kerberos", "MartletCollections",
             "Networking", "PlainText", "SASL", "TLS", "TextFormats",
-        ]),
+        ], development: .speed),
     tests("Client/KafkaConnections", ["Bytes", "KafkaProtocol", "Runtime"]),
     library(
         "Client/KafkaClientCore",
         [
             "Bytes", "CZlib", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections", "Networking",
             "Records",
-        ]),
+        ], development: .speed, release: .speedInOtherPackages),
     tests(
         "Client/KafkaClientCore",
         [
@@ -524,46 +417,50 @@ let clientTargets: [Target] = [
         [
             "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Networking", "PlainText",
             "TextFormats",
-        ]),
+        ], release: .size),
     library(
         "Client/ServerAdmin",
         [
             "AdminCore", "Authorization", "Balancing", "Bytes", "ClientTelemetry", "Cryptography", "KafkaClientCore",
             "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring",
             "PlainText", "Runtime", "SASL", "TextFormats",
-        ]),
-    library("Client/Declarations", ["Authorization", "Bytes", "MartletConfiguration", "Metadata", "Networking"]),
+        ], release: .size),
+    library(
+        "Client/Declarations", ["Authorization", "Bytes", "MartletConfiguration", "Metadata", "Networking"],
+        release: .unoptimized),
     tests("Client/Declarations", ["Authorization", "Bytes", "Metadata"]),
     library(
         "Client/MartletClient",
         [
             "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "Networking", "POSIXEventLoop", "PlainText", "Records", "SASL", "TextFormats",
-        ]),
+        ], release: .speedInOtherPackages, settings: productSettings),
     tests(
         "Client/MartletClient",
         ["Bytes", "KafkaClientCore", "KafkaProtocol", "MartletAdmin", "MartletSchemas", "MartletTesting", "Networking"]),
-    library("Client/MartletAdmin", ["AdminCore", "Bytes", "KafkaClientCore", "KafkaProtocol", "MartletClient"]),
+    library(
+        "Client/MartletAdmin", ["AdminCore", "Bytes", "KafkaClientCore", "KafkaProtocol", "MartletClient"],
+        release: .speedInOtherPackages, settings: productSettings),
     library(
         "Client/MartletSchemas",
         [
             "AvroSchemas", "HTTPClient", "JSONSchemas", "KafkaClientCore", "KafkaConnections", "MartletClient",
             "Networking", "RegistryProtocol", "SASL", "SchemaClient", "SchemaCore", "TextFormats",
-        ]),
+        ], release: .speedInOtherPackages, settings: productSettings),
     library(
         "Client/MartletStreams",
         ["CSQLite", "Clocks", "KafkaClientCore", "MartletAdmin", "MartletClient", "MartletCollections"],
-        links: [":libsqlite3.a", "m"]),
+        links: [":libsqlite3.a", "m"], release: .speedAcrossModules, settings: productSettings),
     tests("Client/MartletStreams", ["Bytes", "MartletAdmin", "MartletClient", "MartletTesting"]),
     library(
         "Client/SchemaClient",
         [
             "Bytes", "HTTPClient", "KafkaConnections", "Networking", "PlainText", "RegistryProtocol", "SASL",
             "SchemaCore", "TLS", "TextFormats",
-        ]),
+        ], release: .unoptimized),
     library(
         "Client/FilterLanguage",
-        ["CMartletLinux", "Clocks", "PlainText", "Records", "RegularExpressions", "TextFormats"]),
+        ["CMartletLinux", "Clocks", "PlainText", "Records", "RegularExpressions", "TextFormats"], development: .speed),
     tests("Client/FilterLanguage", ["Bytes", "Records"]),
     library(
         "Client/TopicRecords",
@@ -571,7 +468,7 @@ let clientTargets: [Target] = [
             "AdminCore", "AvroSchemas", "Bytes", "FilterLanguage", "KafkaClientCore", "KafkaConnections",
             "KafkaMessages", "KafkaProtocol", "PlainText", "ProtobufSchemas", "Records", "RegistryProtocol", "Runtime",
             "SchemaClient", "SchemaCore", "SchemaRegistry", "TextFormats",
-        ]),
+        ], development: .speed),
     tests("Client/TopicRecords", ["Bytes", "KafkaClientCore"]),
     library(
         "Client/MirrorTools",
@@ -579,78 +476,78 @@ let clientTargets: [Target] = [
             "AdminCore", "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
             "MartletConfiguration", "Metadata", "Mirroring", "PlainText", "Records", "Runtime", "ServerAdmin",
             "TextFormats",
-        ]),
+        ], release: .size),
     library(
         "Client/Benchmarking",
-        ["AdminCore", "Bytes", "KafkaClientCore", "KafkaProtocol", "PlainText", "Runtime", "TextFormats"]),
+        ["AdminCore", "Bytes", "KafkaClientCore", "KafkaProtocol", "PlainText", "Runtime", "TextFormats"],
+        development: .speed),
 ]
 
 /// The `martlet` executable, and the libraries that only it uses.
 let cliTargets: [Target] = [
-    library("CLI/ArgumentParsing"),
+    library("CLI/ArgumentParsing", release: .unoptimized),
     tests("CLI/ArgumentParsing"),
     library(
         "CLI/DeclarationFiles",
-        ["AdminCore", "ArgumentParsing", "Authorization", "Bytes", "Declarations", "Metadata", "YAML"]),
+        ["AdminCore", "ArgumentParsing", "Authorization", "Bytes", "Declarations", "Metadata", "YAML"],
+        release: .unoptimized),
     tests("CLI/DeclarationFiles", ["Authorization", "Bytes", "Declarations", "Metadata", "YAML"]),
     library(
         "CLI/CommandSession",
         [
-            "AdminCore", "ArgumentParsing", "KafkaClientCore", "KafkaConnections", "KafkaProtocol",
-            "Kerberos", "MartletConfiguration", "PlainText", "Runtime", "SASL", "TLS", "TextFormats",
-        ]),
+            "AdminCore", "ArgumentParsing", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "Kerberos",
+            "MartletConfiguration", "PlainText", "Runtime", "SASL", "TLS", "TextFormats",
+        ], release: .unoptimized),
     library(
         "CLI/RecordStreams",
         [
             "AdminCore", "ArgumentParsing", "Bytes", "CommandSession", "KafkaClientCore", "KafkaMessages",
-            "KafkaProtocol",
-            "PlainText", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaRegistry", "TextFormats",
-            "TopicRecords",
-        ]),
-    library("CLI/KafkaToolSyntax", ["PlainText", "Records", "RegularExpressions", "TextFormats"]),
+            "KafkaProtocol", "PlainText", "Records", "RegistryProtocol", "Runtime", "SchemaClient", "SchemaRegistry",
+            "TextFormats", "TopicRecords",
+        ], development: .speed),
+    library("CLI/KafkaToolSyntax", ["PlainText", "Records", "RegularExpressions", "TextFormats"], release: .size),
     library(
         "CLI/KafkaTools",
         [
             "AdminCore", "ArgumentParsing", "Authorization", "Bytes", "CommandSession", "KafkaClientCore",
-            "KafkaMessages", "KafkaProtocol", "KafkaToolSyntax", "MartletLogging", "Metadata",
-            "PlainText", "RecordStreams", "Records", "RegularExpressions", "Runtime", "SASL", "ServerAdmin",
-            "ServerEnvironment", "TextFormats", "TopicRecords",
-        ]),
+            "KafkaMessages", "KafkaProtocol", "KafkaToolSyntax", "MartletLogging", "Metadata", "PlainText",
+            "RecordStreams", "Records", "RegularExpressions", "Runtime", "SASL", "ServerAdmin", "ServerEnvironment",
+            "TextFormats", "TopicRecords",
+        ], release: .size),
     library(
         "CLI/OfflineTools",
         [
             "Authorization", "Broker", "Bytes", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "LogStorage",
             "MartletCollections", "MartletConfiguration", "Metadata", "PlainText", "Runtime", "SASL", "TLS",
-        ]),
+        ], release: .unoptimized),
     library(
         "CLI/ServerEnvironment",
-        ["Cryptography", "MartletConfiguration", "PlainText", "Runtime", "SASL", "TextFormats"]),
+        ["Cryptography", "MartletConfiguration", "PlainText", "Runtime", "SASL", "TextFormats"], release: .unoptimized),
     tests("CLI/ServerEnvironment", ["MartletConfiguration", "PlainText", "SASL"]),
     library(
         "CLI/Diagnostics",
         [
-            "AdminCore", "Broker", "BrokerCore", "Bytes", "CProgram", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
-            "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Kerberos", "KerberosPrincipals",
-            "LogStorage", "MartletConfiguration", "Metadata", "MirrorTools", "Mirroring", "OfflineTools", "PlainText",
-            "Records",
-            "Runtime", "SASL", "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats",
-        ]),
+            "AdminCore", "Broker", "BrokerCore", "Bytes", "CProgramInfo", "EtcdGateway", "EtcdStore", "Files",
+            "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "Kerberos",
+            "KerberosPrincipals", "LogStorage", "MartletConfiguration", "Metadata", "MirrorTools", "Mirroring",
+            "OfflineTools", "PlainText", "Records", "Runtime", "SASL", "ServerAdmin", "ServerEnvironment", "TLS",
+            "TextFormats",
+        ], release: .unoptimized),
     library(
         "CLI/MartletCommands",
         [
             "AdminCore", "ArgumentParsing", "Authorization", "Benchmarking", "Broker", "BrokerCore", "Bytes",
-            "CProgram", "CommandSession", "DeclarationFiles", "Declarations", "Diagnostics", "EtcdGateway", "EtcdStore",
-            "Files", "FilterLanguage", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
-            "KafkaProtocol",
-            "KafkaTools", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata", "MirrorTools",
-            "Mirroring", "Networking", "ObjectStorage", "ObjectStoreGateway", "OfflineTools", "PlainText",
-            "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions", "RemoteService",
-            "RemoteStorage", "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin",
-            "ServerEnvironment", "TLS", "TextFormats", "TopicRecords", "YAML",
-        ]),
+            "CProgramInfo", "CommandSession", "DeclarationFiles", "Declarations", "Diagnostics", "EtcdGateway",
+            "EtcdStore", "Files", "FilterLanguage", "HTTPClient", "KafkaClientCore", "KafkaConnections",
+            "KafkaMessages", "KafkaProtocol", "KafkaTools", "LogStorage", "MartletConfiguration", "MartletLogging",
+            "Metadata", "MirrorTools", "Mirroring", "Networking", "ObjectStorage", "ObjectStoreGateway", "OfflineTools",
+            "PlainText", "ProtobufSchemas", "RecordStreams", "Records", "RegistryProtocol", "RegularExpressions",
+            "RemoteService", "RemoteStorage", "Runtime", "SASL", "SchemaClient", "SchemaCore", "SchemaRegistry",
+            "ServerAdmin", "ServerEnvironment", "TLS", "TextFormats", "TopicRecords", "YAML",
+        ], release: .unoptimized),
     executable(
-        "Sources/CLI/martlet", ["MartletCommands"] + (variant == "thread" ? ["CThreadSanitizer"] : []),
-        exclude: ["README.md"]),
+        "Sources/CLI/martlet", ["CProgram", "MartletCommands"] + (variant == "thread" ? ["CThreadSanitizer"] : []),
+        exclude: ["README.md"], containsRuntime: variant == "development"),
     tests(
         "CLI/MartletCommands",
         [
@@ -662,7 +559,9 @@ let cliTargets: [Target] = [
 
 /// For the tests of this package and of others.
 let testingTargets: [Target] = [
-    library("Testing/MartletTesting", ["Broker", "Files", "MartletClient", "MartletConfiguration"])
+    library(
+        "Testing/MartletTesting", ["Broker", "Files", "MartletClient", "MartletConfiguration"],
+        release: .speedInOtherPackages, settings: productSettings)
 ]
 
 /// Programs for those who work on Martlet.
@@ -683,7 +582,7 @@ let testTargets: [Target] = [
     .target(name: "CMartletAllocations", path: "Tests/Support/CAllocations"),
     .target(name: "CMartletThreadSanitizer", path: "Tests/Support/CThreadSanitizer"),
     testSupport("Support/TestSupport", ["Bytes", "Clocks"]),
-    testSupport("Support/SimulatedDisk", ["Bytes", "Files"], exclude: ["README.md"]),
+    testSupport("Support/SimulatedDisk", ["Bytes", "Files"], exclude: ["README.md"], development: .speed),
     testSupport("Support/MessageCodecs", ["Bytes", "KafkaMessages", "KafkaProtocol"]),
     testSupport("Support/ReferenceKafka", ["MartletTesting", "TestSupport"]),
     testSupport("Support/ScriptedLinks", ["Bytes", "KafkaConnections", "Runtime"]),
@@ -696,8 +595,7 @@ let testTargets: [Target] = [
         "Models/PartitionModels",
         [
             "Bytes", "Clocks", "DiskScheduler", "Files", "LogModels", "LogStorage", "ModelSupport", "Records",
-            "Replication",
-            "SimulatedDisk",
+            "Replication", "SimulatedDisk",
         ]),
     testSupport(
         "Models/EmbeddedStoreModels",
@@ -722,8 +620,21 @@ let testTargets: [Target] = [
             "PartitionModels", "Records", "RemoteService", "RemoteStorage", "Replication", "Runtime", "SchemaRegistry",
             "ServerAdmin", "SimulatedDisk", "TopicRecords", "TransactionCoordinator",
         ], exclude: ["README.md"]),
-    .testTarget(name: "TidyTests", swiftSettings: swiftSettings("TidyTests")),
+    .testTarget(name: "TidyTests", swiftSettings: swiftSettings()),
 ]
+
+/// The modules whose parsers are fuzzed.
+let fuzzed: [String] = [
+    "Bytes", "CertificatePrincipals", "DeclarationFiles", "Declarations", "EmbeddedStore", "EtcdGateway", "EtcdStore",
+    "Files", "FilterLanguage", "HTTPClient", "KafkaProtocol", "KafkaToolSyntax", "KerberosPrincipals", "LagHistory",
+    "LogStorage", "MartletConfiguration", "MessageCodecs", "Metadata", "Networking", "OTLPMetrics", "ObjectStorage",
+    "OpenIDConnect", "Records", "RemoteStorage", "SASL", "SimulatedDisk", "TLS", "TextFormats", "WriteAheadLog", "YAML",
+]
+
+// MARK: - The package
+
+let libraryProducts = ["MartletAdmin", "MartletClient", "MartletSchemas", "MartletStreams", "MartletTesting"]
+let toolProducts = ["ClientExerciser", "MessageGenerator", "PlantedBugs", "Simulate"]
 
 let package = Package(
     name: "martlet",
@@ -732,26 +643,135 @@ let package = Package(
         + toolProducts.map { .executable(name: $0, targets: [moduleName($0)]) },
     targets: [
         systemTargets, supportTargets, wireTargets, storageTargets, clusterTargets, serverTargets, featuresTargets,
-        clientTargets, cliTargets, testingTargets, toolTargets, testTargets,
+        clientTargets, cliTargets, testingTargets, toolTargets, testTargets, [fuzzTarget(fuzzed)],
     ].flatMap { $0 },
     swiftLanguageModes: [.v6]
 )
 
-// The sources in Fuzz are a program that links only with libFuzzer, which contains the main function, or else a part of its tests;
-// see Fuzz/README.md.
-let fuzzed: [String] = [
-    "Bytes", "CertificatePrincipals", "DeclarationFiles", "Declarations", "EmbeddedStore", "EtcdGateway", "EtcdStore",
-    "Files", "FilterLanguage", "HTTPClient", "KafkaProtocol", "KafkaToolSyntax", "KerberosPrincipals", "LagHistory",
-    "LogStorage", "MartletConfiguration", "MessageCodecs", "Metadata", "Networking", "OTLPMetrics", "ObjectStorage",
-    "OpenIDConnect", "Records", "RemoteStorage", "SASL", "SimulatedDisk", "TLS", "TextFormats", "WriteAheadLog", "YAML",
-]
-if variant == "fuzz" {
-    package.targets.append(
-        .executableTarget(name: "Fuzz", dependencies: modules(fuzzed), path: "Fuzz/Sources", swiftSettings: strict))
-} else {
-    package.targets.append(
-        .testTarget(
-            name: "FuzzTests", dependencies: modules(fuzzed + ["TestSupport"]), path: "Fuzz",
-            exclude: ["README.md", "Sources/Entry.swift", "corpus", "found", "run", "seed.py"],
-            sources: ["Sources", "Tests"], swiftSettings: swiftSettings("FuzzTests")))
+// SwiftPM links all test targets into one program. So `make test-module` leaves the others out.
+if let module = Context.environment["MARTLET_TESTED_MODULE"] {
+    package.targets.removeAll { $0.isTest && $0.name != "\(module)Tests" }
 }
+
+// MARK: - Optimization
+
+/// What a build optimizes a target for. The argument `development` is for the build of `make run` and `make test`, and the
+/// argument `release` for that of `make build` and of other packages.
+enum Optimization {
+    /// It compiles in a quarter of the time. This is the default in development.
+    case unoptimized
+    /// It saves memory, and suits what is not on the path of a plain produce or fetch.
+    case size
+    /// For what runs for each record or request. This is the default in a release.
+    case speed
+    /// Also turns off the checks of exclusive access. `make build` does that for all modules, but another package does not.
+    /// Its client would then make dozens of these checks for each record.
+    case speedInOtherPackages
+    /// Also lets an application specialize generic code for its own types.
+    case speedAcrossModules
+
+    /// SwiftPM's default is `-O`.
+    var flags: [String] {
+        let uncheckedExclusivity = "-enforce-exclusivity=unchecked"
+        switch self {
+        case .unoptimized: return ["-Onone"]
+        case .size: return ["-Osize"]
+        case .speed: return variant == "development" ? [uncheckedExclusivity] : []
+        case .speedInOtherPackages: return [uncheckedExclusivity]
+        case .speedAcrossModules: return [uncheckedExclusivity, "-cross-module-optimization"]
+        }
+    }
+}
+
+func swiftSettings(development: Optimization = .unoptimized, release: Optimization = .speed) -> [SwiftSetting] {
+    let strict: [SwiftSetting] = [
+        .treatAllWarnings(as: .error),
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("MemberImportVisibility"),
+    ]
+    // In the other variants, the Makefile gives all targets the same options.
+    guard variant == nil || variant == "development" else { return strict }
+    let flags = variant == nil ? release.flags : development.flags
+    return flags.isEmpty ? strict : strict + [.unsafeFlags(flags, .when(configuration: .release))]
+}
+
+// MARK: - Kinds of targets
+
+func library(
+    _ path: String, _ dependencies: [String] = [], links: [String] = [], development: Optimization = .unoptimized,
+    release: Optimization = .speed, settings: [SwiftSetting] = []
+) -> Target {
+    .target(
+        name: moduleName(path), dependencies: modules(dependencies), path: "Sources/\(path)", exclude: ["README.md"],
+        swiftSettings: swiftSettings(development: development, release: release) + settings,
+        linkerSettings: links.map { .linkedLibrary($0) })
+}
+
+func cLibrary(_ path: String, _ dependencies: [String] = [], links: [String] = [], exclude: [String] = [])
+    -> Target
+{
+    .target(
+        name: moduleName(path), dependencies: modules(dependencies), path: "Sources/\(path)",
+        exclude: ["README.md"] + exclude,
+        cSettings: [.define("_GNU_SOURCE")], linkerSettings: links.map { .linkedLibrary($0) })
+}
+
+/// No `pkgConfig`, which would link it dynamically. If the library is missing, its header's error names the package to install.
+func systemLibrary(_ path: String) -> Target { .systemLibrary(name: moduleName(path), path: "Sources/\(path)") }
+
+/// - Parameter containsRuntime: links the Swift runtime into it, as a release does. SwiftPM's option for that would apply
+///   to the tests too.
+func executable(_ path: String, _ dependencies: [String] = [], exclude: [String] = [], containsRuntime: Bool = false)
+    -> Target
+{
+    .executableTarget(
+        name: moduleName(path), dependencies: modules(dependencies), path: path, exclude: exclude,
+        swiftSettings: swiftSettings(), linkerSettings: containsRuntime ? [.unsafeFlags(["-static-stdlib"])] : [])
+}
+
+/// The tests of a target, at the same path below `Tests/Unit`.
+func tests(_ path: String, _ dependencies: [String] = [], exclude: [String] = [], resources: [Resource] = [])
+    -> Target
+{
+    .testTarget(
+        name: "\(name(path))Tests", dependencies: modules([path, "TestSupport"] + dependencies),
+        path: "Tests/Unit/\(path)Tests", exclude: exclude, resources: resources, swiftSettings: swiftSettings())
+}
+
+func testSupport(
+    _ path: String, _ dependencies: [String] = [], exclude: [String] = [], development: Optimization = .unoptimized
+) -> Target {
+    .target(
+        name: moduleName(path), dependencies: modules(dependencies), path: "Tests/\(path)", exclude: exclude,
+        swiftSettings: swiftSettings(development: development))
+}
+
+/// The sources in `Fuzz` are a program only if they are linked with libFuzzer, which has the main function. Otherwise they are
+/// a part of their tests. See Fuzz/README.md.
+func fuzzTarget(_ dependencies: [String]) -> Target {
+    if variant == "fuzz" {
+        return .executableTarget(
+            name: "Fuzz", dependencies: modules(dependencies), path: "Fuzz/Sources", swiftSettings: swiftSettings())
+    }
+    return .testTarget(
+        name: "FuzzTests", dependencies: modules(dependencies + ["TestSupport"]), path: "Fuzz",
+        exclude: ["README.md", "Sources/Entry.swift", "corpus", "found", "run", "seed.py"],
+        sources: ["Sources", "Tests"], swiftSettings: swiftSettings())
+}
+
+// MARK: - Names
+
+/// This manifest and the documents call a target by the name of its folder.
+func name(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
+
+/// The name by which code imports a target: `MartletBytes` for the folder `Bytes`, and `CMartletZlib` for `CZlib`.
+///
+/// SwiftPM refuses a program if any two of its packages have targets of the same name, even targets that it does not use.
+func moduleName(_ path: String) -> String {
+    let folder = name(path)
+    if folder.lowercased().hasPrefix("martlet") || folder.hasPrefix("CMartlet") { return folder }
+    let isC = folder.hasPrefix("C") && folder.dropFirst().first?.isUppercase == true
+    return isC ? "CMartlet" + folder.dropFirst() : "Martlet" + folder
+}
+
+func modules(_ folders: [String]) -> [Target.Dependency] { folders.map { .target(name: moduleName($0)) } }

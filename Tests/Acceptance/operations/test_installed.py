@@ -434,7 +434,7 @@ def test_the_commit_is_written_only_where_it_is_another(tmp_path):
 def test_an_archive_knows_its_commit(tmp_path):
     if not (ROOT / ".git").exists():
         pytest.skip("this is no checkout")
-    folder = "Sources/System/CProgram"
+    folder = "Sources/System/CProgramInfo"
     archive = subprocess.run(
         ["git", "archive", "HEAD", folder], cwd=ROOT, capture_output=True, check=True, timeout=60
     ).stdout

@@ -1,4 +1,4 @@
-import CMartletProgram
+import CMartletProgramInfo
 import MartletBrokerCore
 
 /// The version of the program.

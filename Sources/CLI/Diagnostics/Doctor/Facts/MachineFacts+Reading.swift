@@ -1,4 +1,4 @@
-import CMartletProgram
+import CMartletProgramInfo
 import Glibc
 import MartletPlainText
 import MartletRuntime

@@ -1,4 +1,4 @@
-/* What only the executable needs of C. */
+/* What the commands need to know of the program and its machine. */
 #pragma once
 #include <stdint.h>
 

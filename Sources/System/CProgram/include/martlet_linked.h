@@ -1,0 +1,1 @@
+/* Nothing imports this target. SwiftPM needs its folder of headers all the same. */
