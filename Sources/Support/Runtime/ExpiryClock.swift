@@ -1,4 +1,3 @@
-
 /// The time by which things are deleted: the wall clock, except that a jump forward counts only when it has lasted for a day.
 ///
 /// A clock that is wrong by a month for a few seconds would otherwise have retention delete every record.

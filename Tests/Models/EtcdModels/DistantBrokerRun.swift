@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletEtcdStore
+import MartletModelSupport
 
 /// Three brokers near etcd that always have something to propose, and a distant one that has as well.
 package struct DistantBrokerRun {

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletEtcdModels
 import MartletMetadata
 import MartletModelSupport
 import MartletRuntime

@@ -97,7 +97,8 @@ extension CommittedRead {
         switch view {
         case .pages:
             let merge = RecordMerge(selection.ranges, .newest, limit: rowsPerStep)
-            PageReader(client: client, isolationLevel: .readCommitted).read(merge, copy: row, completion: completion)
+            PageReader(of: selection, client: client, isolationLevel: .readCommitted).read(
+                merge, copy: row, completion: completion)
         case .oldestMatches:
             var found: [Row] = []
             RecordSearch(selection, RecordFilter(), isolationLevel: .readCommitted, client: client).step {

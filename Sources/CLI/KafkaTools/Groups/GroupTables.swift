@@ -72,7 +72,9 @@ enum GroupTables {
         table.add("TOPIC", .atLeast(15)) { $0.partition.topic }
         table.add("PARTITION", .fixed(10)) { $0.partition.partition }
         if isVerbose {
-            table.add("LEADER-EPOCH", .fixed(15)) { $0.committed.flatMap { $0.leaderEpoch < 0 ? nil : $0.leaderEpoch } }
+            table.add("LEADER-EPOCH", .fixed(15)) {
+                $0.committed.flatMap { $0.position.leaderEpoch < 0 ? nil : $0.position.leaderEpoch }
+            }
         }
         table.add("CURRENT-OFFSET", .fixed(15)) { $0.committed?.offset }
         table.add("LOG-END-OFFSET", .fixed(15)) { $0.end }

@@ -36,8 +36,10 @@ extension TopicAdmin {
 
     /// Finds a partition in which the last record that a plan deletes has no timestamp; nil if there is none.
     package func findUnknownAge(in moves: [OffsetMove], completion: @escaping AdminCompletion<TopicPartition?>) {
-        var lastRecords = OffsetRanges()
-        for move in moves where move.from != move.to { lastRecords[move.partition] = move.to - 1..<move.to }
+        var lastRecords: [TopicPartition: LogRange] = [:]
+        for move in moves where move.from != move.to {
+            lastRecords[move.partition] = .unverified(move.to - 1..<move.to)
+        }
         var found: TopicPartition?
         var reader: RangeReader?
         reader = RangeReader(lastRecords, client: client, isolationLevel: .readUncommitted) { record, partition in

@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletKafkaClientCore
+import MartletMetadata
 import MartletMirroring
 import MartletPlainText
 

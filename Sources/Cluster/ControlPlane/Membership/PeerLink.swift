@@ -128,7 +128,7 @@ final class PeerLink {
         if var wait = reaction.connectAfter {
             if losses > PeerLink.hastyAttempts { wait = max(wait, PeerHealth.shortestWait) }
             if refusal != nil { wait = PeerHealth.longestWait }
-            if wait == 0 { open() } else { loop.schedule(after: wait) { [weak self] in self?.open() } }
+            if wait == .zero { open() } else { loop.schedule(after: wait) { [weak self] in self?.open() } }
         }
         if let judgement = reaction.judgement { judged(judgement) }
     }

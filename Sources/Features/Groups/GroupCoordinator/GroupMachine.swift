@@ -289,7 +289,7 @@ public struct GroupMachine: CoordinatorMachine {
 
     /// Responds to the requests that wait in removed groups, and sets the missing deadlines of groups that were changed
     /// back: deadlines may have passed, or been cancelled, since the change that was reverted.
-    public mutating func reverted(because failure: CoordinatorFailure, effects: inout Effects<GroupMachine>) {
+    public mutating func reverted(because failure: CoordinatorFailure, _ effects: inout Effects<GroupMachine>) {
         for group in displaced { group.release(failure.errorCode, effects: &effects) }
         displaced.removeAll()
         for name in restored.sorted() { startDeadlines(of: name, effects: &effects) }

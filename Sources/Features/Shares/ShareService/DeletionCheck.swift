@@ -28,9 +28,8 @@ struct DeletionCheck {
         let firstIndex = nextIndex
         var idleCount = 0
         for (group, states) in groups {
-            for (partition, state) in states where state.writeTimestamp < idleBefore {
+            for (key, state) in states where state.writeTimestamp < idleBefore {
                 if (firstIndex..<firstIndex + Self.statesPerRound).contains(idleCount) {
-                    let key = TopicIDPartition(topicID: partition.topic, partition: partition.partition)
                     check(state, of: group, in: key, environment: environment)
                 }
                 idleCount += 1

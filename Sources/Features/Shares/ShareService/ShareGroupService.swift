@@ -103,8 +103,7 @@ package final class ShareGroupService: ShardService {
             switch outcome {
             case .failure(let error): completion(error)
             case .success(let replaced):
-                for partition in replaced.keys {
-                    let key = TopicIDPartition(topicID: partition.topic, partition: partition.partition)
+                for key in replaced.keys {
                     router.send(.checkClaim, group: Name(group), partition: key) { _ in }
                 }
                 completion(nil)
@@ -130,8 +129,7 @@ package final class ShareGroupService: ShardService {
         var comparisons = 0
         for (group, states) in storedStates {
             let hasDelays = environment.settings.rules(of: group).deferral.delays.isEnabled
-            for (partition, state) in states {
-                let key = TopicIDPartition(topicID: partition.topic, partition: partition.partition)
+            for (key, state) in states {
                 if state.archivingCount == 0, state.scheduledCount == 0, !hasDelays {
                     guard comparisons < Self.comparisonsPerRound, hasNewLeader(key, since: state) else { continue }
                     comparisons += 1

@@ -73,7 +73,7 @@ private struct GroupTotals {
             blocking &+= state.blockingCount
             deleted &+= state.deletedCount
         }
-        for id in Set(states.keys.map(\.topic)) {
+        for id in Set(states.keys.map(\.topicID)) {
             guard let topic = topics[id], topic.configuration.cleanupPolicy.contains(.delete) else { continue }
             let retention = TopicRetention(
                 topic: topic.name, milliseconds: topic.configuration.retentionMilliseconds,

@@ -6,6 +6,7 @@ import MartletKafkaProtocol
 import MartletLogging
 import MartletMetadata
 import MartletRuntime
+import MartletTestSupport
 import Synchronization
 import Testing
 

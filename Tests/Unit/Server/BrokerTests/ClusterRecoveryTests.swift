@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletConfiguration
+import MartletEtcdModels
 import MartletEtcdStore
 import MartletFiles
 import MartletKafkaProtocol

@@ -8,6 +8,7 @@ import MartletLogModels
 import MartletMetadata
 import MartletRuntime
 import MartletSimulatedDisk
+import MartletSimulator
 import Testing
 
 @testable import MartletBrokerCore

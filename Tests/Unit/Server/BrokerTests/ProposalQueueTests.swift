@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletClocks
 import MartletMetadata
+import MartletTestSupport
 import Testing
 
 @testable import MartletBroker

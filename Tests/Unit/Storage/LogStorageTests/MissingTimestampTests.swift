@@ -3,8 +3,10 @@ import MartletClocks
 import MartletFiles
 import MartletLogModels
 import MartletLogStorage
+import MartletModelSupport
 import MartletRecords
 import MartletSimulatedDisk
+import MartletTestSupport
 import Testing
 
 struct MissingTimestampTests {
@@ -65,7 +67,10 @@ struct MissingTimestampTests {
         options.compression = compression
         var builder = BatchBuilder(options)
         for timestamp: Int64 in [5, -1, 6] { _ = builder.append(timestamp: timestamp, key: nil, value: [1]) }
-        let preparer = BatchPreparer(rules: VerificationRules(), compression: nil, level: nil)
+        let rules = VerificationRules(
+            maximumBatchSize: 1 << 20, timestampType: .createTime, timestampBeforeMaxMs: .max,
+            timestampAfterMaxMs: .max, requiresKeys: false, verifiesCompressed: true, maximumDecompressedSize: 1 << 20)
+        let preparer = BatchPreparer(rules: rules, compression: nil, level: nil)
         let prepared = builder.finish().withUnsafeBytes {
             preparer.prepare($0, version: 9, now: harness.now, CodecScratch())
         }
@@ -74,7 +79,7 @@ struct MissingTimestampTests {
         if reopens { try harness.reopen() }
         #expect(try harness.records().map(\.timestamp) == [5, -1, 6])
         #expect(harness.settle(harness.log.timestamp(ofFirstFrom: 0)) == 5)
-        #expect(!expires(at: harness.now + Self.hour / 2))
+        #expect(!expires(at: harness.now + .milliseconds(Self.hour / 2)))
     }
 
     @Test func theCompactionLagCountsFromTheLastWriteAfterARestart() throws {
@@ -83,8 +88,8 @@ struct MissingTimestampTests {
         harness.log.configure(harness.configuration)
         try append([5, -1, 6, 7], thenReopening: true)
         let need = { harness.settle(harness.log.compactionNeed(lastStableOffset: 4, now: $0)) }
-        #expect(need(harness.now + Self.hour / 2).dirtyBytes == 0)
-        #expect(need(harness.now + 2 * Self.hour).dirtyBytes > 0)
+        #expect(need(harness.now + .milliseconds(Self.hour / 2)).dirtyBytes == 0)
+        #expect(need(harness.now + .milliseconds(2 * Self.hour)).dirtyBytes > 0)
     }
 
     @Test func theCompactionOfATombstoneDoesNotHideThem() throws {
@@ -94,7 +99,7 @@ struct MissingTimestampTests {
         try harness.append([Keyed("new", "value"), Keyed("old", nil)], KeyedOptions(timestamp: -1))
         try append([5], thenReopening: true)
         _ = try #require(try harness.compact())
-        #expect(!expires(at: harness.now + Self.hour / 2))
+        #expect(!expires(at: harness.now + .milliseconds(Self.hour / 2)))
     }
 
     @Test func theirProducerExpiresOnlyAfterASilence() throws {

@@ -1,6 +1,7 @@
 import Glibc
 import MartletBytes
 import MartletRuntime
+import MartletTestSupport
 import Synchronization
 import Testing
 

@@ -66,7 +66,7 @@ struct DescribeShareGroupOffsetsHandler {
     /// The topics in which the group has states and that the client may see, for a request that names none.
     private var visibleTopics: [RequestedTopic] {
         var visible: [RequestedTopic] = []
-        for (id, keys) in Dictionary(grouping: states.keys, by: \.topic) {
+        for (id, keys) in Dictionary(grouping: states.keys, by: \.topicID) {
             guard let topic = context.topics[id], context.sees(.describe, on: .topic(topic.name)) else { continue }
             visible.append(RequestedTopic(topicName: topic.name, partitions: keys.map(\.partition)))
         }

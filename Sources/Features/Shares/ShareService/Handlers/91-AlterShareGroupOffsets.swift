@@ -57,9 +57,8 @@ enum AlterShareGroupOffsetsHandler {
         to reset: ShareReset, of group: Name, via router: ShareRouter, completion: @escaping (ShareReset) -> Void
     ) {
         guard reset.offset > 0 else { return completion(reset) }
-        let key = TopicIDPartition(topicID: reset.partition.topic, partition: reset.partition.partition)
         let position = SharePartitionValue(startingAt: reset.offset)
-        router.send(.addLogHistory, group: group, partition: key, payload: position.payload) { result in
+        router.send(.addLogHistory, group: group, partition: reset.partition, payload: position.payload) { result in
             var reset = reset
             reset.logHistory = result.state?.logHistory
             completion(reset)

@@ -1,4 +1,5 @@
 import MartletConfiguration
+import MartletTestSupport
 import Testing
 
 @testable import MartletCommands

@@ -8,6 +8,7 @@ import MartletRecords
 import MartletRuntime
 import MartletScriptedLinks
 import MartletShareDelivery
+import MartletTestSupport
 import Testing
 
 @testable import MartletConsoleService

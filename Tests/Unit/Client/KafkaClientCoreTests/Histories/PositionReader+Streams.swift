@@ -1,6 +1,7 @@
 import FoundationEssentials
 import MartletBytes
 import MartletClient
+import MartletTestSupport
 
 @testable import MartletStreams
 

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletShareDelivery
@@ -34,7 +35,7 @@ final class ShareStateStorageTests {
 
     /// Finishes one more record. Its waiter is the next offset after that: 1, 2, and so on.
     @discardableResult
-    private func change(deadline: Int64 = .max) -> [Effect] {
+    private func change(deadline: MonotonicTime = .distantFuture) -> [Effect] {
         records.skip(0..<records.nextOffset + 1)
         let effects = storage.store(revision: records.revision)
         return effects + storage.waitUntilStored(Int(records.nextOffset), deadline: deadline)
@@ -154,9 +155,9 @@ final class ShareStateStorageTests {
         claim()
         change()
         write()
-        #expect(storage.waitUntilClaimIsChecked(7, deadline: .max) == [.complete([7], .none)])
+        #expect(storage.waitUntilClaimIsChecked(7, deadline: .distantFuture) == [.complete([7], .none)])
         #expect(storage.checkClaim() == [.awaitTickEnd])
-        #expect(storage.waitUntilClaimIsChecked(8, deadline: .max).isEmpty)
+        #expect(storage.waitUntilClaimIsChecked(8, deadline: .distantFuture).isEmpty)
         #expect(storage.writeEnded(sequence: 1, error: .none) == [.complete([1], .none)])
         write()
         let effects = storage.writeEnded(sequence: 2, error: .fencedStateEpoch)

@@ -5,6 +5,7 @@ import MartletLogModels
 import MartletLogStorage
 import MartletRecords
 import MartletSimulatedDisk
+import MartletTestSupport
 import Testing
 
 /// Damage to what lies outside the checksums, and to what only the indexes tell.
