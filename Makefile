@@ -169,7 +169,8 @@ test-gate: test-tools java-packages download-seaweedfs .build/examples/messaging
 
 nightly: ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (hours)
 nightly: test-tools java-packages client-tools console-tools container-tools all-examples download-opensearch download-seaweedfs \
-		$(call for_part,containers,rehearsal-tools) $(call for_part,arm64,arm64-tools) $(call for_part,acceptance,build-earlier)
+		$(call for_part,containers,rehearsal-tools) $(call for_part,arm64,arm64-tools) $(call for_part,acceptance,build-earlier) \
+		$(call for_part,benchmarks,benchmark-tools)
 	$(RUN_TIER) nightly $(PARTS)
 
 # ---- Single kinds of tests ----
@@ -227,7 +228,7 @@ endif
 BENCH_FLAGS ?= --publish
 
 bench: build kafka-home java-packages .build/bench/installed ## Measure producers with keys beside Apache Kafka, and write the results to docs/start/PERFORMANCE.md (15 minutes)
-	KAFKA_HOME='$(KAFKA_HOME)' .build/bench/bin/python -B Benchmarks/keyed.py $(BENCH_FLAGS)
+	KAFKA_HOME='$(KAFKA_HOME)' .build/bench/bin/python -B Benchmarks/run.py keyed $(BENCH_FLAGS)
 
 # ---- Sources and documents ----
 

@@ -178,9 +178,12 @@ $(SCHEMA_SUITE): | $(VENV)
 
 # ---- What each kind of test needs ----
 
-.PHONY: test-tools client-tools console-tools container-tools all-examples publishing-tools rehearsal-tools arm64-tools
+.PHONY: test-tools benchmark-tools client-tools console-tools container-tools all-examples publishing-tools rehearsal-tools arm64-tools
 
 test-tools: toolchain build-packages test-packages $(VENV) $(SCHEMA_SUITE) download-etcd kafka-messages
+
+benchmark-tools: test-tools java-packages console-tools ## Install what the programs in Benchmarks need
+	$(call install,jq librdkafka-dev valgrind wrk)
 
 client-tools: java-packages
 	$(call install,$(if $(KAFKA_HOME),libavro-java))

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "../Sources/System/CMartletSystem/include/martlet_crc32c.h"
+#include "martlet_crc32c.h"
 
 static char *put16(char *p, uint16_t v) { v = htobe16(v); memcpy(p, &v, 2); return p + 2; }
 static char *put32(char *p, uint32_t v) { v = htobe32(v); memcpy(p, &v, 4); return p + 4; }

@@ -21,7 +21,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "../Sources/System/CMartletSystem/include/martlet_crc32c.h"
+#include "martlet_crc32c.h"
 
 enum { BUFFER = 4 << 20, PIECES = 1024, EVENTS = 64 };
 

@@ -1,15 +1,12 @@
-#!/usr/bin/env python3
 """How soon a new broker is ready: in the image beside Apache Kafka, and as the pytest fixture. Also the image's size.
 
-    make dist image ENGINE=podman
-    KAFKA_HOME=DIRECTORY Benchmarks/startup.py [--rounds 5]
+It needs KAFKA_HOME, and the files of `make dist image ENGINE=podman`.
 
 Each time runs from the start of the command to the line that says that the broker is ready. Martlet's is taken inside
 the container, and includes the entry point and the formatting of an empty volume. Kafka runs on the host, in a
 directory that was formatted before.
 """
 
-import argparse
 import os
 import statistics
 import subprocess
@@ -17,6 +14,7 @@ import sys
 import tempfile
 import time
 
+from benchkit.options import require_variables, skip
 from testkit import brokers
 from testkit.paths import ROOT
 
@@ -49,26 +47,24 @@ def kafka():
         return until_entered(lambda: broker)
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
-    rounds = parser.parse_args().rounds
+def add_options(parser):
+    parser.add_size("--rounds", 5, tiny=1)
+
+
+def main(options):
+    require_variables("KAFKA_HOME")
     wheel, image = (next((ROOT / ".build/dist").glob(pattern), None) for pattern in ["*.whl", "*-image.tar.gz"])
-    if not (wheel and image and brokers.KAFKA_HOME):
-        parser.error("needs KAFKA_HOME and the files of make dist")
+    if not (wheel and image):
+        skip("the files of `make dist image ENGINE=podman` are missing")
     with tempfile.TemporaryDirectory() as site:
         subprocess.run([ROOT / ".build/wheel/bin/pip", "install", "-q", "--target", site, wheel], check=True)
         os.sync()
         sys.path.append(site)
         import martlet
 
-        columns = list(zip(*[(in_container(), until_entered(martlet.Broker), kafka()) for _ in range(rounds)]))
+        columns = list(zip(*[(in_container(), until_entered(martlet.Broker), kafka()) for _ in range(options.rounds)]))
     medians = [statistics.median(times) for times in columns]
     for name, median, times in zip(["in the container", "pytest fixture", "Apache Kafka"], medians, columns):
         print(f"{name:18}{median * 1000:,.0f} ms ({min(times) * 1000:,.0f}–{max(times) * 1000:,.0f})")
     print(f"{'container / Kafka':18}{medians[0] / medians[2]:.3f}")
     print(f"{'image, compressed':18}{image.stat().st_size / 1e6:.1f} MB")
-
-
-if __name__ == "__main__":
-    main()

@@ -10,8 +10,8 @@ import time
 from confluent_kafka import ElectionType, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-import producing
-import run
+from benchkit import producing
+from benchkit.usage import cpu_times
 from testkit import clusters
 from testkit.record_batches import build_batch
 from testkit.reserved_ports import reserve_ports
@@ -25,7 +25,7 @@ class Compared(clusters.Cluster):
         self.name, self.directory = name, directory / name
         self.directory.mkdir()
         if name == "Martlet":
-            super().__init__(self.directory, SETTINGS)
+            super().__init__(self.directory, SETTINGS | {"martlet.shards": 3})
         else:
             ports = reserve_ports(4)
             self.etcd, *self.brokers = (clusters.KafkaNode(self.directory, node, ports, SETTINGS) for node in range(4))
@@ -62,7 +62,7 @@ class Compared(clusters.Cluster):
 
     def cpu_times(self):
         """Seconds of all brokers in their own code, and in the kernel."""
-        return [sum(column) for column in zip(*(run.cpu_times(broker.pid) for broker in self.brokers))]
+        return [sum(column) for column in zip(*(cpu_times(broker.pid) for broker in self.brokers))]
 
     def resident_bytes(self):
         return sum(broker.resident_bytes() for broker in self.brokers)

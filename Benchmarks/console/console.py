@@ -1,35 +1,30 @@
-#!/usr/bin/env python3
 """What the console and the HTTP API cost, on one broker with default settings.
 
-    Benchmarks/console.py lists        4,000 topics, 40,000 partitions, 10,000 groups: each list, each page, ten tabs
-    Benchmarks/console.py search       5 million JSON records: beside kcat | grep, and a producer's p99 meanwhile
-    Benchmarks/console.py filters      the same with comparisons and regular expressions: beside a field, and kcat | jq
-    Benchmarks/console.py newest       the newest 100 matches of 20 million records, beside a whole search
-    Benchmarks/console.py lag_history  the memory and processor time for 24 hours of 10,000 groups
-    Benchmarks/console.py produce      100 records with keys in each request, beside Kafka's protocol
-    Benchmarks/console.py idle         start and memory, with and without a console that nobody uses
+    lists        4,000 topics, 40,000 partitions, 10,000 groups: each list, each page, ten tabs
+    search       5 million JSON records: beside kcat | grep, and a producer's p99 meanwhile
+    filters      the same with comparisons and regular expressions: beside a field, and kcat | jq
+    newest       the newest 100 matches of 20 million records, beside a whole search
+    lag_history  the memory and processor time for 24 hours of 10,000 groups
+    produce      100 records with keys in each request, beside Kafka's protocol
+    idle         start and memory, with and without a console that nobody uses
 
-Needs cc, kcat and jq; for the pages Playwright and Chromium, which `make nightly PARTS=console` installs.
+Needs cc, kcat and jq; for the pages Playwright and Chromium, which `make console-tools` installs.
 """
 
-import argparse
 import concurrent.futures
 import http.client
 import json
-import pathlib
 import random
 import shutil
-import statistics
 import subprocess
-import tempfile
 import threading
 import time
 
-import producing
-import run
-from lag_history import lag_history
-from scale import HERE, Broker
-from testkit.paths import RELEASE_BINARY
+from benchkit import producing
+from benchkit.figures import seconds_of, show
+from benchkit.load import Generator, single_producer
+from benchkit.servers import Broker, new_folder
+from console.lag_history import SAMPLES, create_groups, lag_history
 from testkit.record_batches import build_batch
 
 
@@ -55,20 +50,6 @@ class Api:
                 return found
 
 
-def timed(action):
-    began = time.monotonic()
-    action()
-    return time.monotonic() - began
-
-
-def show(name, values, unit, digits=2):
-    print(
-        f"{name:44} {statistics.median(values):10,.{digits}f} {unit} "
-        f"({min(values):,.{digits}f}–{max(values):,.{digits}f})",
-        flush=True,
-    )
-
-
 def order(number, state="paid"):
     return (
         f'{{"id":{number},"customer":"customer-{number % 9973}","state":"{state}","total":{number % 500}.5,'
@@ -77,69 +58,23 @@ def order(number, state="paid"):
     )
 
 
-def commit(port, numbers):
-    """Each group commits the ten partitions of one topic, by OffsetCommit 2."""
-    connection = producing.Connection(port)
-    for number in numbers:
-        topic = {"name": f"topic-{number % 4000}", "partitions": [{"partitionIndex": index} for index in range(10)]}
-        response = connection.call("OffsetCommit", 2, groupId=f"group-{number}", topics=[topic])
-        if response["topics"][0]["partitions"][-1]["errorCode"]:
-            raise RuntimeError(f"group-{number} cannot commit")
-
-
 def lists(options, start, _):
     broker = start()
-    for first in range(0, 4000, 500):
-        subprocess.run(
-            [
-                options.binary,
-                "topic",
-                "create",
-                *(f"topic-{n}" for n in range(first, first + 500)),
-                "--partitions",
-                "10",
-                "--bootstrap",
-                f"127.0.0.1:{broker.port}",
-                "--timeout",
-                "120",
-            ],
-            check=True,
-            stdout=subprocess.DEVNULL,
-        )
+    topics = [f"topic-{number}" for number in range(options.topics)]
+    create_groups(broker, options.groups, topics)
     record = build_batch([(b"key", order(1).encode())])
-    producing.Connection(broker.port).pour(
-        [producing.produce(f"topic-{n}", {0: record}) for n in range(4000)], in_flight=64
-    )
-    subprocess.run(
-        [
-            options.binary,
-            "group",
-            "reset-offsets",
-            "group-0",
-            "--topic",
-            "topic-0",
-            "--to-earliest",
-            "--execute",
-            "--bootstrap",
-            f"127.0.0.1:{broker.port}",
-        ],
-        check=True,
-        capture_output=True,
-    )
-    time.sleep(2)
-    with concurrent.futures.ThreadPoolExecutor(16) as pool:
-        list(pool.map(lambda first: commit(broker.port, range(first, 10_000, 16)), range(16)))
+    producing.Connection(broker.port).pour([producing.produce(topic, {0: record}) for topic in topics], in_flight=64)
     time.sleep(5)
     pages(options, broker)
     api = Api(broker)
-    assert (api("/topics")["total"], api("/groups")["total"]) == (4000, 10_000)
+    assert (api("/topics")["total"], api("/groups")["total"]) == (options.topics, options.groups)
     assert api("/groups?sort=lag")["items"][0]["lag"] == api("/groups?sort=-lag")["items"][0]["lag"] == 1
     for path in (
         "/cluster /topics /topics?sort=-size /topics?filter=99 /topics/topic-7 /groups /groups?filter=99 "
         "/groups?sort=-lag "
         "/groups?topic=topic-7 /groups/group-7 /clients /transactions /schemas /findings"
     ).split():
-        show(f"GET {path}", [1000 * timed(lambda: api(path)) for _ in range(options.rounds)], "ms", 0)
+        show(f"GET {path}", [1000 * seconds_of(lambda: api(path)) for _ in range(options.rounds)], "ms", 0)
 
 
 def pages(options, broker):
@@ -156,12 +91,12 @@ def pages(options, broker):
             seconds = []
             for _ in range(options.rounds):
                 with browser.new_page() as page:
-                    seconds.append(timed(lambda: load(page, view)))
+                    seconds.append(seconds_of(lambda: load(page, view)))
             show(f"page /#/{view}, without a cache", seconds, "s")
         for view in ("", "topics", "groups", "topics/topic-7", "groups/group-7") * 2:
             browser.new_page().goto(f"{broker.http}/#/{view}")
         samples = []
-        for _ in range(20):
+        for _ in range(options.tab_seconds):
             time.sleep(1)
             samples.append(broker.memory()[0] - before)
         show("more memory with ten visible tabs", samples, "MB", 0)
@@ -176,10 +111,11 @@ def write_orders(broker, count, disputed):
 
 
 def search(options, start, folder):
-    broker, count = start(), 5_000_000
+    broker = start()
+    count = options.records
     broker.create("orders", 8)
     broker.create("t", 1)
-    run.build(folder)
+    generator = Generator(folder)
     planted = set(random.Random(1).sample(range(count), 48)) | {0, count - 1}
     kcat = write_orders(broker, count, disputed=planted)
 
@@ -190,8 +126,7 @@ def search(options, start, folder):
         assert int(subprocess.check_output(f"{kcat} -C -e -q {flags} | grep -c disputed", shell=True)) == len(planted)
 
     def p99():
-        load = [folder / "load", str(broker.port), "produce", "t", "1100", "1", "1", "1000", "3000", "1000"]
-        return float(subprocess.check_output(load).split()[5]) / 1000
+        return generator.latencies_ms(broker.port, single_producer(6 * options.requests), rate=1_000)["p99"]
 
     def p99_during_searches():
         done = threading.Event()
@@ -212,7 +147,7 @@ def search(options, start, folder):
         "by a field with a number": lambda: find([77], where=["id=77"]),
         "by key": lambda: find([77], key="77"),
     }
-    rounds = [{name: timed(way) for name, way in ways.items()} for _ in range(options.rounds)]
+    rounds = [{name: seconds_of(way) for name, way in ways.items()} for _ in range(options.rounds)]
     for name in ways:
         show(name, [count / 1e6 / seconds[name] for seconds in rounds], "million records/s")
         show("", [seconds["kcat | grep"] / seconds[name] for seconds in rounds], "× kcat | grep")
@@ -223,7 +158,8 @@ def search(options, start, folder):
 
 def filters(options, start, _):
     """A filter is fastest if it requires a text, which rules most records out before their JSON is read."""
-    broker, count = start(), 5_000_000
+    broker = start()
+    count = options.records
     broker.create("orders", 8)
     planted = set(random.Random(1).sample(range(count), 50))
     kcat = write_orders(broker, count, disputed=planted)
@@ -244,8 +180,8 @@ def filters(options, start, _):
         ),
         "the same without a required text": lambda: find(above, filter='total > 250 && state.matches("^[d-u]{8}$")'),
     }
-    rounds = [{name: timed(way) for name, way in ways.items()} for _ in range(options.rounds)]
-    jq_seconds = timed(jq)
+    rounds = [{name: seconds_of(way) for name, way in ways.items()} for _ in range(options.rounds)]
+    jq_seconds = seconds_of(jq)
     show("kcat | jq, once", [count / 1e6 / jq_seconds], "million records/s")
     for name in ways:
         show(name, [count / 1e6 / seconds[name] for seconds in rounds], "million records/s")
@@ -255,7 +191,8 @@ def filters(options, start, _):
 
 def newest(options, start, _):
     """One record in 1,000 matches."""
-    broker, count = start(), 20_000_000
+    broker = start()
+    count = 4 * options.records
     broker.create("orders", 8)
     write_orders(broker, count, disputed=range(0, count, 1000))
     condition = 'state == "disputed"'
@@ -273,7 +210,7 @@ def newest(options, start, _):
         assert len(Api(broker).search("orders", filter=condition, order=order, limit=1000)) == count // 1000
 
     rounds = [
-        (timed(first_hundred), timed(lambda: whole("oldest")), timed(lambda: whole("newest")))
+        (seconds_of(first_hundred), seconds_of(lambda: whole("oldest")), seconds_of(lambda: whole("newest")))
         for _ in range(options.rounds)
     ]
     show("a whole search", [forwards for _, forwards, _ in rounds], "s")
@@ -299,7 +236,7 @@ def produce(options, start, _):
     def by_http(_):
         connection = producing.Connection(int(broker.http.rsplit(":", 1)[1]))
         responses = connection.socket.makefile("rb")
-        for _ in range(500):
+        for _ in range(options.requests):
             connection.socket.sendall(request)
             assert responses.readline().startswith(b"HTTP/1.1 200")
             headers = dict(line.split(b": ", 1) for line in iter(responses.readline, b"\r\n"))
@@ -307,13 +244,16 @@ def produce(options, start, _):
 
     def by_kafka(_):
         connection = producing.Connection(broker.port)
-        for _ in range(500):
+        for _ in range(options.requests):
             connection.socket.sendall(frame)
             producing.check_produced(connection.read_frame())
 
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         rates = [
-            [4 * 500 * 100 / timed(lambda: list(pool.map(way, range(4)))) for way in (by_kafka, by_http)]
+            [
+                4 * options.requests * 100 / seconds_of(lambda: list(pool.map(way, range(4))))
+                for way in (by_kafka, by_http)
+            ]
             for _ in range(options.rounds)
         ]
     show("Kafka's protocol", [kafka for kafka, _ in rates], "records/s", 0)
@@ -333,25 +273,36 @@ def idle(options, start, _):
         show("", [megabytes for _, megabytes in figures], "MB", 1)
 
 
-def main():
-    parts = {part.__name__: part for part in (lists, search, filters, newest, lag_history, produce, idle)}
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=parts)
-    parser.add_argument("--binary", default=str(RELEASE_BINARY))
-    parser.add_argument("--rounds", type=int, default=5)
-    options, brokers = parser.parse_args(), []
-    with tempfile.TemporaryDirectory(dir=HERE.parent, prefix=".scale-") as folder:
+MEASUREMENTS = {each.__name__: each for each in (lists, search, filters, newest, lag_history, produce, idle)}
+
+
+def run(measurement, options):
+    brokers = []
+    with new_folder() as folder:
 
         def start(*settings):
-            brokers.append(Broker(options.binary, f"{folder}/data-{len(brokers)}", *settings))
+            brokers.append(Broker(options.binary, folder / f"data-{len(brokers)}", *settings))
             return brokers[-1]
 
         try:
-            parts[options.what](options, start, pathlib.Path(folder))
+            measurement(options, start, folder)
         finally:
             for broker in brokers:
                 broker.kill()
 
 
-if __name__ == "__main__":
-    main()
+def add_options(parser):
+    parser.add_measurements(MEASUREMENTS)
+    parser.add_size("--rounds", 5, tiny=1)
+    parser.add_size("--topics", 4_000, tiny=10)
+    parser.add_size("--groups", 10_000, tiny=20)
+    parser.add_size("--tab-seconds", 20, tiny=1, help="for which the ten tabs are open")
+    parser.add_size("--records", 5_000_000, tiny=26_000, help="to search; newest has four times as many")
+    parser.add_size("--requests", 500, tiny=20, help="on each connection of produce; search has six times as many")
+    parser.add_size("--samples", SAMPLES + 12, tiny=3, help="of the lag history")
+    parser.add_size("--sample-seconds", 3.0, tiny=1.0, help="between two samples")
+
+
+def main(options):
+    for name in options.measurements:
+        run(MEASUREMENTS[name], options)

@@ -7,12 +7,12 @@ and its lag changes from each sample to the next, which is the most costly case.
 
 import concurrent.futures
 import json
-import subprocess
 import time
 import urllib.request
 
-import producing
-from scale import Broker
+from benchkit import producing
+from benchkit.servers import Broker, create_topics
+from testkit.cli import call
 from testkit.record_batches import build_batch
 
 SAMPLES = 288
@@ -23,8 +23,7 @@ WITHOUT_HISTORY = "martlet.lag.history.enable=false"
 
 
 def martlet(broker, *arguments):
-    address = f"127.0.0.1:{broker.port}"
-    subprocess.run([broker.binary, *arguments, "-b", address, "--timeout", "120"], check=True, capture_output=True)
+    call(broker, *arguments, "--timeout", "120")
 
 
 def get(broker, path):
@@ -44,7 +43,7 @@ def commit(broker, numbers, topics):
 
 def create_groups(broker, count, topics):
     for first in range(0, len(topics), 500):
-        martlet(broker, "topic", "create", *topics[first : first + 500], "--partitions", str(PARTITIONS))
+        create_topics(broker, *topics[first : first + 500], partitions=PARTITIONS)
     # This creates __consumer_offsets. Listing the groups waits until all its coordinators run.
     martlet(broker, "group", "reset-offsets", "group-0", "--topic", topics[0], "--to-earliest", "--execute")
     martlet(broker, "group", "list")
@@ -70,10 +69,9 @@ def count_samples(broker, group):
 
 def time_restart(broker):
     """Kills a broker, and returns the seconds until another one has loaded the groups from its directory."""
-    data = broker.process.args[broker.process.args.index("--data") + 1]
     broker.kill()
     began = time.monotonic()
-    restarted = Broker(broker.binary, data)
+    restarted = Broker(broker.binary, broker.data)
     try:
         martlet(restarted, "group", "list")
         return time.monotonic() - began
@@ -81,8 +79,10 @@ def time_restart(broker):
         restarted.kill()
 
 
-def lag_history(_options, start, _folder, groups=10_000, interval_seconds=3.0):
+def lag_history(options, start, _folder):
     """Prints the memory and the processor time of the history. `start(*settings)` starts a broker."""
+    groups = options.groups
+    interval_seconds = options.sample_seconds
     topics = [f"topic-{number}" for number in range(max(groups // GROUPS_PER_TOPIC, 1))]
     plain = start(WITHOUT_HISTORY)
     sampled = start(WITHOUT_HISTORY)
@@ -92,13 +92,13 @@ def lag_history(_options, start, _folder, groups=10_000, interval_seconds=3.0):
     martlet(sampled, "config", "set", "--broker", "default", interval, "martlet.lag.history.enable=true")
 
     cpu_before = sampled.cpu() - plain.cpu()
-    slots = SAMPLES + 12
+    slots = options.samples
     write_for(slots * interval_seconds, [plain, sampled], topics, pause=interval_seconds * 0.9)
     cpu_seconds = sampled.cpu() - plain.cpu() - cpu_before
     megabytes = sampled.memory()[0] - plain.memory()[0]
     samples = count_samples(sampled, f"group-{groups - 1}")
     # A round that takes longer than the interval leaves a gap, and must not count as a cheap one.
-    seconds_per_round = cpu_seconds / (slots * samples / SAMPLES)
+    seconds_per_round = cpu_seconds / (slots * max(samples, 1) / min(slots, SAMPLES))
 
     figures = {
         "samples of each group": f"{samples:10} of {SAMPLES}",
@@ -109,4 +109,4 @@ def lag_history(_options, start, _folder, groups=10_000, interval_seconds=3.0):
         "restart after kill -9, with history": f"{time_restart(sampled):10.2f} s",
     }
     for name, figure in figures.items():
-        print(f"{name:44} {figure}", flush=True)
+        print(f"{name:44} {figure}")

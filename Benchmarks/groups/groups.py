@@ -1,29 +1,25 @@
-#!/usr/bin/env python3
 """Offset commits beside Apache Kafka: how many a second, and the broker's CPU for a million of them.
 
-    Benchmarks/groups.py [--rounds N] [--kafka DIR] [--shards N] [--cells simple-1,simple-10,…]
-
 Each round runs every cell on Martlet in the page-cache class, on Martlet as it is by default (a response is synced
-first) and, where --kafka (or KAFKA_HOME) names one, on Apache Kafka with its defaults, which is the page-cache class;
+first) and, where KAFKA_HOME names one, on Apache Kafka with its defaults, which is the page-cache class;
 in turn, and then in reverse. Every connection commits for a group of its own: *simple* ones are nobody's, as those of
 tools; behind *group* stands a member of a classic group, and a generation. The number says how many partitions a
 request commits. There are 64 connections, each with one request under way; *few* are 4 with 16, of which Kafka takes
 one after the other.
 """
 
-import argparse
-import os
-import pathlib
+import contextlib
 import statistics
 import subprocess
 import sys
-import tempfile
 
-import producing
-from run import HERE, PAGE_CACHE, cpu_seconds, use_martlet
+from benchkit import producing
+from benchkit.compiling import compile_c
+from benchkit.figures import in_turn, summary
+from benchkit.servers import PAGE_CACHE, create_topics, new_folder
+from benchkit.usage import cpu_seconds
 from testkit import brokers, wire
 from testkit.codec import sized
-from testkit.paths import RELEASE_BINARY
 
 PARTITIONS = 10
 CELLS = {
@@ -88,10 +84,9 @@ def wait_for_coordinator(connection, group):
 
 
 class Server:
-    def __init__(self, name, broker, create, share=1):
+    def __init__(self, name, broker, share=1):
         self.name, self.broker, self.share = name, broker, share
-        broker.start()
-        create(broker)
+        create_topics(broker, "t", partitions=PARTITIONS)
         self.connection = producing.Connection(broker.port)
         self.groups = 0
 
@@ -105,10 +100,10 @@ class Server:
             content += commit(group, generation, member, partitions) + committed(partitions)
         return content
 
-    def measure(self, folder, cell):
+    def measure(self, folder, cell, scale):
         """Commits a second, and seconds of CPU for a million."""
         is_group, partitions, connections, in_flight, requests = cell
-        requests //= self.share
+        requests = int(requests * scale) // self.share
         pairs = self.pairs(is_group, partitions, connections)
         self.pour(folder, pairs, in_flight, requests // 10)
         before = cpu_seconds(self.broker.pid)
@@ -125,63 +120,34 @@ class Server:
         return float(done.stdout)
 
 
-def create_with_martlet(binary):
-    def create(broker):
-        subprocess.run(
-            [
-                binary,
-                "topic",
-                "create",
-                "t",
-                "--partitions",
-                str(PARTITIONS),
-                "--bootstrap",
-                broker.address,
-                "--timeout",
-                "60",
-            ],
-            check=True,
-            stdout=subprocess.DEVNULL,
-        )
-
-    return create
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--binary", default=str(RELEASE_BINARY))
-    parser.add_argument("--kafka", default=os.environ.get("KAFKA_HOME"))
+def add_options(parser):
+    parser.add_size("--rounds", 5, tiny=1)
+    parser.add_size("--scale", 1.0, tiny=0.02, help="of the work in each measurement")
+    parser.add_optional_kafka()
     parser.add_argument("--shards", type=int, help="martlet.shards; by default one less than the cores")
-    parser.add_argument("--cells", default=",".join(CELLS))
-    options = parser.parse_args()
-    use_martlet(options.binary)
-    brokers.KAFKA_HOME = options.kafka
-    create = create_with_martlet(options.binary)
+    parser.add_selection("--cells", CELLS)
+
+
+def main(options):
     settings = DELAY | ({"martlet.shards": options.shards} if options.shards else {})
-    with tempfile.TemporaryDirectory(dir=HERE.parent) as name:
-        folder = pathlib.Path(name)
-        subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", "-o", folder / "pour", HERE / "pour.c"], check=True)
+    with new_folder() as folder, contextlib.ExitStack() as stack:
+        compile_c("groups/pour.c", folder)
         servers = [
-            Server("Martlet", brokers.Martlet(folder / "cached", settings | PAGE_CACHE), create),
-            Server("Martlet, synced", brokers.Martlet(folder / "synced", settings), create, share=10),
+            Server("Martlet", stack.enter_context(brokers.Martlet(folder / "cached", settings | PAGE_CACHE))),
+            Server("Martlet, synced", stack.enter_context(brokers.Martlet(folder / "synced", settings)), share=10),
         ]
-        if options.kafka:
-            servers.append(Server("Kafka", brokers.Kafka(folder / "kafka", DELAY), create))
-        try:
-            report(servers, *measure(servers, folder, options))
-        finally:
-            for server in servers:
-                server.broker.kill()
+        if not options.without_kafka:
+            servers.append(Server("Kafka", stack.enter_context(brokers.Kafka(folder / "kafka", DELAY))))
+        report(servers, *measure(servers, folder, options))
 
 
 def measure(servers, folder, options):
-    cells = options.cells.split(",")
+    cells = options.cells
     found = {cell: {server.name: [] for server in servers} for cell in cells}
     for number in range(options.rounds):
         for cell in cells:
-            for server in servers if number % 2 == 0 else reversed(servers):
-                found[cell][server.name].append(server.measure(folder, CELLS[cell]))
+            for server in in_turn(servers, number):
+                found[cell][server.name].append(server.measure(folder, CELLS[cell], options.scale))
         print(f"round {number + 1} of {options.rounds}", file=sys.stderr, flush=True)
     return cells, found
 
@@ -198,9 +164,5 @@ def report(servers, cells, found):
             )
             if base and server.name != "Kafka":
                 ratios = [one[0] / other[0] for one, other in zip(found[cell][server.name], found[cell]["Kafka"])]
-                line += f"; Kafka's rate times {statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f})"
+                line += f"; Kafka's rate times {summary(ratios)}"
             print(line)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,8 +1,5 @@
-#!/usr/bin/env python3
 """A mirror beside MirrorMaker 2, from the same Apache Kafka: how fast a backlog is mirrored, at what cost, and how late
 a record comes.
-
-    Benchmarks/mirror.py [--rounds N] [--megabytes M] [--seconds S]
 
 Targets: *martlet* in the page-cache class, *synced* as it is by default, and *mm2*, which writes to a second Apache
 Kafka. All have their defaults otherwise. The CPU is that of the whole broker for Martlet; for mm2 it is told with and
@@ -13,27 +10,25 @@ after the other. Then each gets 10 MB/s, timed from the source's acknowledgement
 first round warms, and does not count.
 """
 
-import argparse
 import collections
 import contextlib
 import os
-import pathlib
 import signal
 import statistics
 import subprocess
-import tempfile
 import threading
 import time
 
-import producing
-from run import HERE, PAGE_CACHE, precise_cpu_seconds, use_martlet
+from benchkit import producing
+from benchkit.figures import in_turn, ratios_of, summary
+from benchkit.options import require_variables
+from benchkit.servers import KAFKA_HEAP, PAGE_CACHE, create_topics, new_folder
+from benchkit.usage import cpu_seconds, peak_resident_bytes
 from testkit import brokers, raw, record_batches, wire
-from testkit.cli import martlet
+from testkit.cli import call
 from testkit.record_batches import build_batch
-from transactions import summary
 
 PARTITIONS, RECORDS = 8, 64
-HEAP = ["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]
 
 
 def end_of(connection, topic, partitions):
@@ -50,32 +45,19 @@ class Mirror:
             stack.enter_context(brokers.Martlet(folder / name, {} if name == "synced" else PAGE_CACHE)),
         )
         self.idle_bytes, self.pids = self.broker.resident_bytes(), [self.broker.pid]
-        martlet(
-            "mirror",
-            "create",
-            "--name",
-            "m",
-            "--from",
-            source.address,
-            "bulk",
-            f"live-{name}",
-            "--timeout",
-            "60",
-            broker=self.broker,
-            status=0,
-            timeout=None,
-        )
+        topics = ["bulk", f"live-{name}"]
+        call(self.broker, "mirror", "create", "--name", "m", "--from", source.address, *topics, "--timeout", "60")
 
     def pause(self):
-        martlet("mirror", "pause", "m", "--timeout", "60", broker=self.broker, status=0, timeout=None)
+        call(self.broker, "mirror", "pause", "m", "--timeout", "60")
 
     def resume(self):
-        martlet("mirror", "resume", "m", "--timeout", "60", broker=self.broker, status=0, timeout=None)
+        call(self.broker, "mirror", "resume", "m", "--timeout", "60")
 
 
 class MirrorMaker:
     def __init__(self, name, source, folder, stack):
-        self.name, self.broker = name, stack.enter_context(brokers.Kafka(folder / name, prefix=HEAP))
+        self.name, self.broker = name, stack.enter_context(brokers.Kafka(folder / name, prefix=KAFKA_HEAP))
         stores = [
             "config.storage",
             "offset.storage",
@@ -101,7 +83,7 @@ class MirrorMaker:
         (folder / "mm2.properties").write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         self.process = subprocess.Popen(
             [
-                *HEAP,
+                *KAFKA_HEAP,
                 f"LOG_DIR={folder}",
                 f"{brokers.KAFKA_HOME}/bin/connect-mirror-maker.sh",
                 folder / "mm2.properties",
@@ -120,14 +102,14 @@ class MirrorMaker:
 
 
 def catch_up(target, end, megabytes):
-    connection, before, began = raw.Raw(target.broker), list(map(precise_cpu_seconds, target.pids)), time.monotonic()
+    connection, before, began = raw.Raw(target.broker), list(map(cpu_seconds, target.pids)), time.monotonic()
     target.resume()
     while end_of(connection, "bulk", PARTITIONS) < end:
         time.sleep(0.02)
     rate = megabytes / (time.monotonic() - began)
     # What Martlet has still to read back, and Kafka to write, counts too.
     time.sleep(1)
-    costs = [(precise_cpu_seconds(pid) - earlier) * 1000 / megabytes for pid, earlier in zip(target.pids, before)]
+    costs = [(cpu_seconds(pid) - earlier) * 1000 / megabytes for pid, earlier in zip(target.pids, before)]
     return {"MB/s": rate, "CPU s/GB": costs[0], "CPU s/GB with the target": sum(costs)}
 
 
@@ -162,13 +144,14 @@ def lateness(source, target, batch, seconds):
     return {"p50 ms": cuts[49], "p99 ms": cuts[98]}
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--megabytes", type=int, default=500)
-    parser.add_argument("--seconds", type=float, default=5)
-    options = parser.parse_args()
-    use_martlet()
+def add_options(parser):
+    parser.add_size("--rounds", 5, tiny=1)
+    parser.add_size("--megabytes", 500, tiny=2)
+    parser.add_size("--seconds", 5.0, tiny=0.1)
+
+
+def main(options):
+    require_variables("KAFKA_HOME")
     batch = build_batch([(None, os.urandom(1_014)) for _ in range(RECORDS)])
     requests = [producing.produce("bulk", dict.fromkeys(range(PARTITIONS), batch))] * (
         options.megabytes * 10**6 // len(batch) // PARTITIONS
@@ -177,31 +160,10 @@ def main():
         {"martlet": Mirror, "synced": Mirror, "mm2": MirrorMaker},
         collections.defaultdict(lambda: collections.defaultdict(list)),
     )
-    with tempfile.TemporaryDirectory(dir=HERE.parent) as name, contextlib.ExitStack() as stack:
-        folder = pathlib.Path(name)
-        source = stack.enter_context(brokers.Kafka(folder / "source", prefix=HEAP))
-        martlet(
-            "topic",
-            "create",
-            "bulk",
-            "--partitions",
-            str(PARTITIONS),
-            "--timeout",
-            "60",
-            broker=source,
-            status=0,
-            timeout=None,
-        )
-        martlet(
-            "topic",
-            "create",
-            *(f"live-{name}" for name in kinds),
-            "--timeout",
-            "60",
-            broker=source,
-            status=0,
-            timeout=None,
-        )
+    with new_folder() as folder, contextlib.ExitStack() as stack:
+        source = stack.enter_context(brokers.Kafka(folder / "source", prefix=KAFKA_HEAP))
+        create_topics(source, "bulk", partitions=PARTITIONS)
+        create_topics(source, *(f"live-{name}" for name in kinds))
         targets = [kind(name, source, folder, stack) for name, kind in kinds.items()]
         while any(end_of(raw.Raw(target.broker), f"live-{target.name}", 1) < 0 for target in targets):
             time.sleep(0.2)
@@ -209,7 +171,7 @@ def main():
             for target in targets:
                 target.pause()
             producing.Connection(source.port).pour(requests)
-            for target in targets[:: 1 if number % 2 else -1]:
+            for target in in_turn(targets, number + 1):
                 os.sync()
                 figures = catch_up(target, (number + 1) * len(requests) * PARTITIONS * RECORDS, options.megabytes)
                 os.sync()
@@ -217,14 +179,8 @@ def main():
                     found[figure][target.name] += [value] * bool(number)
         for figure, by_target in found.items():
             for name, values in by_target.items():
-                ratios = [value / base for value, base in zip(values, by_target["mm2"])]
+                ratios = ratios_of(values, by_target["mm2"])
                 print(f"{figure:26}{name:9}{summary(values):26}" + f"{summary(ratios)} x mm2" * (name != "mm2"))
         for target in targets[:2]:
-            peak = (
-                int(pathlib.Path(f"/proc/{target.broker.pid}/status").read_text().split("VmHWM:")[1].split()[0]) * 1024
-            )
+            peak = peak_resident_bytes(target.broker.pid)
             print(f"{'most MB above idle':26}{target.name:9}{(peak - target.idle_bytes) / 1e6:.0f}")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Producers with keys on one broker: Martlet beside Apache Kafka, both with their default settings.
 
 `make bench` runs this.
@@ -7,28 +6,28 @@ Each round gives every load to each broker in turn, every other round in reverse
 with ratios taken within each round. `--publish` puts them, and plots, into docs/start/PERFORMANCE.md.
 """
 
-import argparse
 import contextlib
 import os
-import pathlib
 import subprocess
 import sys
-import tempfile
 import time
 from dataclasses import dataclass
 
 import confluent_kafka
 
-import keyed_report
-from run import HERE, precise_cpu_seconds, use_martlet
+from benchkit.compiling import JavaClient, compile_c
+from benchkit.figures import in_turn
+from benchkit.options import require_variables
+from benchkit.servers import KAFKA_HEAP, create_topics, new_folder
+from benchkit.usage import cpu_seconds
+from producers import keyed_report
 from testkit import brokers
 from testkit.cli import martlet
+from testkit.paths import ROOT
 
 PARTITIONS = [1, 16, 256, 2048]
 # Bytes a second of the paced loads. Real clients need most of a core for more.
 PACE, CLIENT_PACE = 16_384_000, 8_192_000
-KAFKA_HEAP = ["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]
-KAFKA_WARM_UP_SECONDS = 30
 # How many there are, kcat's options, and the seconds until they have found their offsets.
 CONSUMERS = {
     "": (0, [], 0),
@@ -64,6 +63,12 @@ GROUPS = {
     ],
     "consumers": [Load("c", 256, PACE, consumers) for consumers in CONSUMERS if consumers],
 }
+# One load of each client.
+TINY_LOADS = [
+    Load("c", 16, PACE, "a consumer from the beginning"),
+    Load("java", 16, window=320),
+    Load("librdkafka", 16, CLIENT_PACE),
+]
 
 
 class Clients:
@@ -72,41 +77,8 @@ class Clients:
     """
 
     def __init__(self, folder, stack, has_java):
-        self.program, system, libraries = (
-            folder / "keyed",
-            HERE.parent / "Sources/System/CMartletSystem",
-            f"{brokers.KAFKA_HOME}/libs/*",
-        )
-        subprocess.run(
-            [
-                "cc",
-                "-O2",
-                "-D_GNU_SOURCE",
-                f"-I{system}/include",
-                "-o",
-                self.program,
-                HERE / "keyed.c",
-                system / "crc32c.c",
-            ],
-            check=True,
-        )
-        if has_java:
-            subprocess.run(["javac", "-proc:none", "-cp", libraries, "-d", folder, HERE / "Keyed.java"], check=True)
-            self.process = subprocess.Popen(
-                [
-                    "java",
-                    "-Xms512M",
-                    "-Xmx512M",
-                    f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml",
-                    "-cp",
-                    f"{libraries}:{folder}",
-                    "Keyed",
-                ],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                text=True,
-            )
-            stack.callback(self.process.kill)
+        self.program = compile_c("producers/keyed.c", folder)
+        self.java_client = JavaClient("producers/Keyed.java", folder, stack) if has_java else None
 
     def produce(self, broker, load, seconds):
         return getattr(self, load.client)(broker, load, seconds)
@@ -116,8 +88,8 @@ class Clients:
         return map(float, subprocess.check_output([self.program, *map(str, words)], text=True).split())
 
     def java(self, broker, load, seconds):
-        print(broker.port, load.topic, seconds, load.pace / 1024, load.window, file=self.process.stdin, flush=True)
-        return map(float, (self.process.stdout.readline() or sys.exit("Java's producer has failed")).split())
+        figures = self.java_client.ask(broker.port, load.topic, seconds, load.pace / 1024, load.window)
+        return map(float, figures.split())
 
     def librdkafka(self, broker, load, seconds):
         times, value = [], bytes(1024)
@@ -182,26 +154,15 @@ def measure(clients, broker, load, seconds):
     # What the broker before has left in the page cache would be written during this measurement.
     os.sync()
     with consuming(broker, load):
-        before = precise_cpu_seconds(broker.pid)
+        before = cpu_seconds(broker.pid)
         size, taken, p50, p99 = clients.produce(broker, load, seconds)
-        cpu = precise_cpu_seconds(broker.pid) - before
+        cpu = cpu_seconds(broker.pid) - before
     return {"MB/s": size / taken / 1e6, "CPU s/GB": cpu / size * 1e9, "p50 ms": p50, "p99 ms": p99}
 
 
 def prepare(broker, clients, loads, warm_up_seconds):
     for topic, partitions in {load.topic: load.partitions for load in loads}.items():
-        martlet(
-            "topic",
-            "create",
-            topic,
-            "--partitions",
-            str(partitions),
-            "--timeout",
-            "120",
-            broker=broker,
-            status=0,
-            timeout=None,
-        )
+        create_topics(broker, topic, partitions=partitions)
         # Kafka responds before its broker knows the topic, and that before the partitions have their logs.
         deadline = time.monotonic() + 120
         while (
@@ -214,32 +175,32 @@ def prepare(broker, clients, loads, warm_up_seconds):
         clients.produce(broker, load, max(1, warm_up_seconds / len(kinds)))
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=3, help="of each measurement")
-    parser.add_argument("--groups", nargs="+", choices=GROUPS, default=list(GROUPS))
+def add_options(parser):
+    parser.add_size("--rounds", 5, tiny=1)
+    parser.add_size("--seconds", 3.0, tiny=0.5, help="of each measurement")
+    parser.add_size("--warm", 30.0, tiny=0, help="seconds of load for Kafka before the first round")
+    parser.add_selection("--groups", GROUPS)
     parser.add_argument("--publish", action="store_true")
-    options = parser.parse_args()
-    use_martlet()
-    if options.publish and options.groups != list(GROUPS):
-        parser.error("--publish needs all groups")
-    if not brokers.KAFKA_HOME:
-        parser.error("KAFKA_HOME has to name an Apache Kafka")
-    loads = [load for group in options.groups for load in GROUPS[group]]
+
+
+def main(options):
+    require_variables("KAFKA_HOME")
+    if options.publish and (options.tiny or options.groups != list(GROUPS)):
+        sys.exit("--publish needs all groups, in their full size")
+    loads = TINY_LOADS if options.tiny else [load for group in options.groups for load in GROUPS[group]]
     with contextlib.ExitStack() as stack:
-        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent / ".build")))
+        folder = stack.enter_context(new_folder())
         servers = {
             "Martlet": stack.enter_context(brokers.Martlet(folder / "martlet")),
             "Kafka": stack.enter_context(brokers.Kafka(folder / "kafka", prefix=KAFKA_HEAP)),
         }
-        clients = Clients(folder, stack, has_java="clients" in options.groups)
+        clients = Clients(folder, stack, has_java=any(load.client == "java" for load in loads))
         for name, broker in servers.items():
-            prepare(broker, clients, loads, KAFKA_WARM_UP_SECONDS if name == "Kafka" else 0)
+            prepare(broker, clients, loads, options.warm if name == "Kafka" else 0)
         results = {load: {name: [] for name in servers} for load in loads}
         for number in range(options.rounds):
             for load in loads:
-                for name in reversed(servers) if number % 2 else servers:
+                for name in in_turn(servers, number):
                     results[load][name].append(measure(clients, servers[name], load, options.seconds))
             print(f"round {number + 1} of {options.rounds}", file=sys.stderr, flush=True)
     version = martlet("--version", status=0).stdout.strip()
@@ -248,8 +209,4 @@ def main():
     )
     print(text)
     if options.publish:
-        keyed_report.publish(text, results, HERE.parent / "docs/start")
-
-
-if __name__ == "__main__":
-    main()
+        keyed_report.publish(text, results, ROOT / "docs/start")

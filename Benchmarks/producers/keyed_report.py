@@ -6,6 +6,8 @@ import pathlib
 import re
 from statistics import median
 
+from benchkit.figures import ratios_of
+
 CLIENTS = {"c": "", "java": "Java's producer, ", "librdkafka": "librdkafka, "}
 COLOURS = {"Martlet": "#0b6fb8", "Kafka": "#d1621d"}
 BEGIN, END = "<!-- Written by make bench. -->\n", "<!-- End of what make bench writes. -->\n"
@@ -35,7 +37,7 @@ def table(results):
     for load, rounds in results.items():
         for place, figure in enumerate(("p50 ms", "p99 ms") if load.pace else ("MB/s", "CPU s/GB")):
             ours, theirs = ([each[figure] for each in rounds[name]] for name in COLOURS)
-            ratios = [own / other for own, other in zip(ours, theirs)]
+            ratios = ratios_of(ours, theirs)
             mark = "**" if (median(ratios) < 1) == (figure == "MB/s") else ""
             lines.append(
                 f"| {'' if place else title(load)} | {figure} | {rounded(median(ours))} | {rounded(median(theirs))} "

@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
 """Share groups beside Apache Kafka: records a second, how busy many slow members are kept, and the time to delivery.
-
-    Benchmarks/queues.py [--rounds N] [--seconds S] [--binary FILE] [--without-kafka] [--loads rate,work,latency]
-    Benchmarks/queues.py --loads order,schedule [--rounds N] [--seconds S] [--clients c,java]
 
 Both brokers have their defaults, so Martlet syncs and Kafka does not. Kafka is warmed; each round runs every load on
 both, in turn and then in reverse. The client is queues.c, with a new group each time. Topics have 6 partitions, values
@@ -16,25 +12,22 @@ Two more loads run only on request, and only on Martlet. *order* is *work* over 
 order by key. *schedule* has 10 million scheduled records. Both need KAFKA_HOME for Java's clients.
 """
 
-import argparse
 import collections
 import contextlib
 import os
-import pathlib
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 
-import producing
-import queues_deferral
-from run import HERE, use_martlet
+from benchkit import producing
+from benchkit.compiling import compile_c
+from benchkit.figures import in_turn
+from benchkit.options import require_variables
+from benchkit.servers import KAFKA_HEAP, create_topics, new_folder
+from queues import queues_deferral
 from testkit import brokers, wire
-from testkit.cli import martlet
-from testkit.paths import RELEASE_BINARY
 from testkit.record_batches import build_batch
-from transactions import some_of
 
 PARTITIONS = 6
 BATCH_RECORDS = 148  # as many as fit in 16 KiB
@@ -61,20 +54,8 @@ class Server:
     def __init__(self, kind, folder, records, stack):
         self.name, self.program, self.groups = kind.__name__, folder / "queues", 0
         self.results = collections.defaultdict(list)
-        self.broker = stack.enter_context(kind(folder / self.name, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"]))
-        martlet(
-            "topic",
-            "create",
-            "backlog",
-            "live",
-            "--partitions",
-            str(PARTITIONS),
-            "--timeout",
-            "60",
-            broker=self.broker,
-            status=0,
-            timeout=None,
-        )
+        self.broker = stack.enter_context(kind(folder / self.name, prefix=KAFKA_HEAP))
+        create_topics(self.broker, "backlog", "live", partitions=PARTITIONS)
         self.connection = producing.Connection(self.broker.port)
         while not all(self.leads(topic, partition) for topic in ("backlog", "live") for partition in range(PARTITIONS)):
             time.sleep(0.05)
@@ -125,8 +106,9 @@ class Server:
 def measure(servers, options):
     for number in range(options.rounds):
         for load in options.loads:
-            for server in servers if number % 2 == 0 else reversed(servers):
-                server.results[load].append(server.run(LOADS[load], options.seconds))
+            scaled = LOADS[load]._replace(lead_in=LOADS[load].lead_in * options.lead_in)
+            for server in in_turn(servers, number):
+                server.results[load].append(server.run(scaled, options.seconds))
                 print(
                     f"round {number + 1}, {load}, {server.name}: {server.results[load][-1]}",
                     file=sys.stderr,
@@ -152,41 +134,26 @@ def report(servers, loads):
         print(f"| {title} | {' | '.join(cells)} |")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=float, default=4, help="of each measurement, unless the backlog ends before")
-    parser.add_argument("--warm", type=float, default=50, help="seconds of load for Kafka before the first round")
-    parser.add_argument("--records", type=int, default=20_000_000, help="in the backlog")
-    parser.add_argument("--loads", type=some_of(LOADS | queues_deferral.LOADS), default=list(LOADS))
-    parser.add_argument("--clients", type=some_of(["c", "java"]), default=["c", "java"], help="of the load order")
-    parser.add_argument("--binary", default=str(RELEASE_BINARY))
-    parser.add_argument("--without-kafka", action="store_true")
-    options = parser.parse_args()
+def add_options(parser):
+    parser.add_size("--rounds", 3, tiny=1)
+    parser.add_size("--seconds", 4.0, tiny=0.5, help="of each measurement, unless the backlog ends before")
+    parser.add_size("--warm", 50.0, tiny=0, help="seconds of load for Kafka before the first round")
+    parser.add_size("--records", 20_000_000, tiny=500_000, help="in the backlog")
+    parser.add_size("--lead-in", 1.0, tiny=0, help="a factor for the time that members work before a measurement")
+    parser.add_size("--scale", 1.0, tiny=0.03, help="of the jobs and the durations in order and schedule")
+    parser.add_selection("--loads", LOADS | queues_deferral.LOADS, default=LOADS)
+    parser.add_selection("--clients", ["c", "java"], help="of the load order")
+    parser.tiny_defaults |= {"loads": [*LOADS, *queues_deferral.LOADS], "clients": ["c"]}
+    parser.add_optional_kafka()
+
+
+def main(options):
     own_loads = [queues_deferral.LOADS[load] for load in options.loads if load not in LOADS]
     options.loads = [load for load in options.loads if load in LOADS]
-    if own_loads and not brokers.KAFKA_HOME:
-        parser.error("set KAFKA_HOME")
-    if not options.without_kafka and not brokers.KAFKA_HOME:
-        parser.error("set KAFKA_HOME, or pass --without-kafka")
-    use_martlet(options.binary)
-    with contextlib.ExitStack() as stack:
-        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
-        system = HERE.parent / "Sources/System/CMartletSystem"
-        subprocess.run(
-            [
-                "cc",
-                "-O2",
-                "-D_GNU_SOURCE",
-                f"-I{system}/include",
-                "-o",
-                folder / "queues",
-                HERE / "queues.c",
-                system / "crc32c.c",
-                "-lm",
-            ],
-            check=True,
-        )
+    if own_loads:
+        require_variables("KAFKA_HOME")
+    with new_folder() as folder, contextlib.ExitStack() as stack:
+        compile_c("queues/queues.c", folder, "-lm")
         for measure_load in own_loads:
             with contextlib.ExitStack() as own_stack:
                 measure_load(queues_deferral.Server(folder, measure_load.__name__, own_stack), options)
@@ -200,7 +167,3 @@ def main():
             servers[0].warm(options.warm)
         measure(servers, options)
         report(servers, options.loads)
-
-
-if __name__ == "__main__":
-    main()

@@ -3,13 +3,14 @@
 import collections
 import json
 import os
-import pathlib
 import re
 import statistics
 import subprocess
 import sys
 
-from run import HERE
+from benchkit.compiling import compile_java
+from benchkit.servers import create_topics
+from benchkit.usage import cpu_seconds
 from testkit import brokers, http_api, queues
 from testkit.cli import call, martlet
 
@@ -31,17 +32,14 @@ class Server:
     def __init__(self, folder, name, stack):
         self.folder, self.groups = folder, 0
         self.broker = stack.enter_context(brokers.Martlet(folder / name, http_api.SETTINGS))
-        self.libraries = f"{brokers.KAFKA_HOME}/libs/*"
-        subprocess.run(["javac", "-proc:none", "-cp", self.libraries, "-d", folder, HERE / "Jobs.java"], check=True)
+        self.jobs = compile_java("queues/Jobs.java", folder, "-Xmx2G")
 
     def java(self, command, topic, *words):
-        logging = f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml"
-        program = ["java", "-Xmx2G", logging, "-cp", f"{self.libraries}:{self.folder}", "Jobs"]
-        output = subprocess.check_output([*program, command, str(self.broker.port), topic, *map(str, words)])
+        output = subprocess.check_output([*self.jobs, command, str(self.broker.port), topic, *map(str, words)])
         return list(map(float, output.split()))
 
     def create(self, topic):
-        call(self.broker, "topic", "create", topic, "--partitions", str(PARTITIONS))
+        create_topics(self.broker, topic, partitions=PARTITIONS)
 
     def new_group(self, settings):
         self.groups += 1
@@ -54,17 +52,24 @@ class Server:
 
     def counters(self, topic):
         """The jobs delivered, the bytes of records sent, and the broker's seconds of CPU."""
-        ticks = pathlib.Path(f"/proc/{self.broker.pid}/stat").read_text().split()[13:15]
         sent = self.counter(rf'kafka_server_brokertopicmetrics_bytesout_total\{{topic="{topic}"\}}')
-        return self.counter("martlet_share_deliveries_total"), sent, sum(map(int, ticks)) / 100
+        return self.counter("martlet_share_deliveries_total"), sent, cpu_seconds(self.broker.pid)
 
-    def work(self, client, topic, settings, seconds):
+    def work(self, client, topic, settings, options):
         """100 members take 5 ms for each job."""
         group, before = self.new_group(settings), self.counters(topic)
         if client == "java":
-            rate = self.java("share", topic, group, 100, 5, 15, seconds)[0]
+            rate = self.java("share", topic, group, 100, 5, 15 * options.lead_in, options.seconds)[0]
         else:
-            rate = self.generate(group, topic, KEYED_JOBS, members=100, work=0.005, lead_in=4, seconds=seconds)
+            rate = self.generate(
+                group,
+                topic,
+                int(KEYED_JOBS * options.scale),
+                members=100,
+                work=0.005,
+                lead_in=4 * options.lead_in,
+                seconds=options.seconds,
+            )
         jobs, sent_bytes, cpu = (after - earlier for after, earlier in zip(self.counters(topic), before))
         return Figures(rate, sent_bytes / jobs, cpu / jobs)
 
@@ -97,7 +102,7 @@ class Server:
 def measure_order(server, options):
     for topic, codec, stuck_percent in [("keyed", "none", 0), ("compressed", "zstd", 0), ("stuck", "none", 10)]:
         server.create(topic)
-        server.java("keyed", topic, KEYED_JOBS, KEYS, codec, stuck_percent)
+        server.java("keyed", topic, int(KEYED_JOBS * options.scale), KEYS, codec, stuck_percent)
     cells = {
         "no order": ("keyed", []),
         "ordered": ("keyed", ORDERED),
@@ -109,9 +114,9 @@ def measure_order(server, options):
     for _ in range(options.rounds):
         for client in options.clients:
             for title, (topic, settings) in cells.items():
-                results[client, title].append(server.work(client, topic, settings, options.seconds))
+                results[client, title].append(server.work(client, topic, settings, options))
                 print(f"{client}, {title}: {results[client, title][-1]}", file=sys.stderr, flush=True)
-    consumers = server.java("consumer", "keyed", "consumers", PARTITIONS, 5, 3, 20)[0]
+    consumers = server.java("consumer", "keyed", "consumers", PARTITIONS, 5, 3 * options.lead_in, 20 * options.scale)[0]
 
     print("| 100 members, 5 ms a job | client | jobs a second | to no order | bytes a job | broker's CPU a job, µs |")
     print("|---|---|--:|--:|--:|--:|")
@@ -126,11 +131,14 @@ def measure_order(server, options):
 def measure_schedule(server, options):
     for topic in ("none", "idle", "scheduled"):
         server.create(topic)
-    server.java("delayed", "scheduled", SCHEDULED_JOBS, DUE_JOBS, queues.now_ms() + 60_000)
+    first_due_ms = queues.now_ms() + int(60_000 * options.scale)
+    server.java(
+        "delayed", "scheduled", int(SCHEDULED_JOBS * options.scale), int(DUE_JOBS * options.scale), first_due_ms
+    )
 
     before = server.broker.resident_bytes()
     group = server.new_group([DELAYS])
-    due_rate, lateness = server.java("share", "scheduled", group, 4, 0, 10, 20)
+    due_rate, lateness = server.java("share", "scheduled", group, 4, 0, 10 * options.lead_in, 20 * options.scale)
     scheduled = server.scheduled(group)
     memory = server.broker.resident_bytes() - before
 
@@ -144,10 +152,12 @@ def measure_schedule(server, options):
         for title in titles:
             group = groups[title]
             topic = "scheduled" if title == "full" else title
-            server.java("plain", topic, OTHER_JOBS)
+            server.java("plain", topic, int(OTHER_JOBS * options.scale))
             os.sync()
             backlog = server.shortest_partition(topic)
-            rates[title].append(server.generate(group, topic, backlog, members=16, work=0, lead_in=0.05, seconds=2))
+            rates[title].append(
+                server.generate(group, topic, backlog, members=16, work=0, lead_in=0.05 * options.lead_in, seconds=2)
+            )
             print(f"{title}: {rates[title][-1]:,.0f} jobs a second", file=sys.stderr, flush=True)
 
     def ratio(own, other):

@@ -1,13 +1,11 @@
-#!/usr/bin/env python3
 """What the schema registry and the validation of produced records cost.
 
-    Benchmarks/registry.py load [--count 100000]    the start with so many schemas, their memory, lookups, registrations
-    Benchmarks/registry.py validation               the broker's CPU for produced records, without and with validation
+    load [--count 100000]    the start with so many schemas, their memory, lookups, registrations
+    validation               the broker's CPU for produced records, without and with validation
 
 Needs Python and, for the lookups, wrk (sudo apt install wrk).
 """
 
-import argparse
 import http.client
 import json
 import os
@@ -15,23 +13,21 @@ import pathlib
 import re
 import statistics
 import subprocess
-import tempfile
 import time
 
-import producing
-import scale
+from benchkit import producing
+from benchkit.figures import summary
+from benchkit.servers import Broker, new_folder
+from testkit.cli import martlet
 from testkit.codec import signed_varint
-from testkit.paths import RELEASE_BINARY
 from testkit.record_batches import build_batch
 
 
-class Registry(scale.Broker):
+class Registry(Broker):
     def __init__(self, binary, data):
         super().__init__(binary, data, "martlet.registry.listeners=127.0.0.1:0")
-        while not (lines := [line for line in self.lines if "schema registry" in line]):
-            time.sleep(0.001)
-        self.address = lines[0].rsplit("http://", 1)[1].strip()
-        self.connection = http.client.HTTPConnection(self.address)
+        self.registry_address = self.logged("schema registry").rsplit("http://", 1)[1].strip()
+        self.connection = http.client.HTTPConnection(self.registry_address)
 
     def call(self, method, path, body=None):
         self.connection.request(method, path, body and json.dumps(body))
@@ -43,10 +39,6 @@ class Registry(scale.Broker):
 
 def compact(value):
     return json.dumps(value, separators=(",", ":"))
-
-
-def spread(values, digits=2):
-    return f"{statistics.median(values):,.{digits}f} ({min(values):,.{digits}f}–{max(values):,.{digits}f})"
 
 
 def schema_of(kind, number):
@@ -70,23 +62,8 @@ def load(options, data):
         value = place | {"id": number, "schema": schema_of("AVRO", number), "deleted": False}
         lines.append(f"{compact({'keytype': 'SCHEMA'} | place | {'magic': 1})}\t{compact(value)}\n")
     # A registry writes a batch for each schema.
-    subprocess.run(
-        [
-            options.binary,
-            "produce",
-            "_schemas",
-            "-K",
-            r"\t",
-            "--batch-size",
-            "1",
-            "-q",
-            "-b",
-            f"127.0.0.1:{registry.port}",
-        ],
-        input="".join(lines),
-        text=True,
-        check=True,
-    )
+    command = ["produce", "_schemas", "-K", r"\t", "--batch-size", "1", "-q"]
+    martlet(*command, broker=registry, status=0, timeout=None, input="".join(lines))
     seconds, memory = [], []
     for _ in range(options.rounds):
         registry.stop()
@@ -96,25 +73,24 @@ def load(options, data):
         seconds.append(time.monotonic() - began)
         memory.append(registry.memory()[1] - empty)
     print(
-        f"{options.count:,} schemas of {len(schema_of('AVRO', 1))} bytes: ready after {spread(seconds)} s, "
-        f"at most {spread(memory, 0)} MB above an empty broker"
+        f"{options.count:,} schemas of {len(schema_of('AVRO', 1))} bytes: ready after {summary(seconds)} s, "
+        f"at most {summary(memory, 0)} MB above an empty broker"
     )
     for kind in ("AVRO", "PROTOBUF", "JSON"):
-        registrations(registry, kind)
+        registrations(registry, kind, options.registrations)
     lookups(options, registry, data)
     registry.stop()
 
 
-def registrations(registry, kind):
+def registrations(registry, kind, count):
     times = []
-    for number in range(500):
+    for number in range(count):
         body = {"schemaType": kind, "schema": schema_of(kind, 5_000_000 + number)}
         began = time.monotonic()
         registry.call("POST", f"/subjects/{kind}-{number // 10}/versions", body)
         times.append((time.monotonic() - began) * 1000)
-    print(
-        f"registering a new version, {kind}: median {statistics.median(times):.1f} ms, p99 {sorted(times)[494]:.1f} ms"
-    )
+    p99 = sorted(times)[count * 99 // 100 - 1]
+    print(f"registering a new version, {kind}: median {statistics.median(times):.1f} ms, p99 {p99:.1f} ms")
 
 
 def lookups(options, registry, data):
@@ -127,12 +103,23 @@ def lookups(options, registry, data):
     rates = []
     for _ in range(options.rounds):
         report = subprocess.check_output(
-            ["taskset", "-c", str(last), "wrk", "-t1", "-c16", "-d2s", "-s", script, f"http://{registry.address}"],
+            [
+                "taskset",
+                "-c",
+                str(last),
+                "wrk",
+                "-t1",
+                "-c16",
+                "-d2s",
+                "-s",
+                script,
+                f"http://{registry.registry_address}",
+            ],
             text=True,
         )
         assert "Non-2xx" not in report, report
         rates.append(float(re.search(r"Requests/sec:\s+(\S+)", report)[1]))
-    print(f"lookups of random ids, the broker on one core: {spread(rates, 0)} a second")
+    print(f"lookups of random ids, the broker on one core: {summary(rates, 0)} a second")
 
 
 def validation(options, data):
@@ -142,7 +129,9 @@ def validation(options, data):
         "PROTOBUF": b"\0" + b"".join(bytes([number << 3 | 2, len(text)]) + text for number in range(1, 11)),
         "JSON": compact({f"field_{index}": text.decode() for index in range(10)}).encode(),
     }
-    levels, batches, each = ("false", "true", "full"), 2000, 250
+    levels = ("false", "true", "full")
+    batches = options.batches
+    each = 250
     for kind, payload in payloads.items():
         registry = Registry(options.binary, f"{data}/{kind}")
         for level in levels:
@@ -158,17 +147,23 @@ def validation(options, data):
             costs[level].append((registry.cpu() - before) / (len(batch) * batches / 1e9))
         print(
             f"{kind}, records of {len(payload) + 5} bytes, CPU s/GB: "
-            + ", ".join(f"{level} {spread(costs[level])}" for level in levels)
+            + ", ".join(f"{level} {summary(costs[level])}" for level in levels)
         )
         registry.stop()
 
 
-if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("measurement", choices=["load", "validation"])
-    parser.add_argument("--binary", default=str(RELEASE_BINARY))
-    parser.add_argument("--count", type=int, default=100_000)
-    parser.add_argument("--rounds", type=int, default=5)
-    arguments = parser.parse_args()
-    with tempfile.TemporaryDirectory() as directory:
-        {"load": load, "validation": validation}[arguments.measurement](arguments, directory)
+MEASUREMENTS = {"load": load, "validation": validation}
+
+
+def add_options(parser):
+    parser.add_measurements(MEASUREMENTS)
+    parser.add_size("--rounds", 5, tiny=1)
+    parser.add_size("--count", 100_000, tiny=100, help="of the stored schemas")
+    parser.add_size("--registrations", 500, tiny=10, help="in each format")
+    parser.add_size("--batches", 2_000, tiny=10, help="in each measurement of validation")
+
+
+def main(options):
+    for name in options.measurements:
+        with new_folder() as data:
+            MEASUREMENTS[name](options, data)

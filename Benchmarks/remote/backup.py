@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """What the backup to an object store costs.
 
-    Benchmarks/backup.py latency [--seconds 60]       producers' p99 with a bucket and with one that is cut off, to none
-    Benchmarks/backup.py freeze [--partitions 10000]  how long a round holds back acknowledgements, to producers' p99
-    Benchmarks/backup.py upload [--megabytes 1000]    the CPU for an upload, to that of SHA-256, MD5 and curl
-    Benchmarks/backup.py rounds [--partitions 10000]  the requests and the metadata of a round
+    latency [--seconds 60]       producers' p99 with a bucket and with one that is cut off, to none
+    freeze [--partitions 10000]  how long a round holds back acknowledgements, to producers' p99
+    upload [--megabytes 1000]    the CPU for an upload, to that of SHA-256, MD5 and curl
+    rounds [--partitions 10000]  the requests and the metadata of a round
 
 buckets.py describes the bucket. The sides of a ratio take turns, and each figure is a median with its range.
 """
@@ -15,9 +14,11 @@ import statistics
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-import producing
-from buckets import compare, main, metric_values, new_broker, new_bucket, new_folder, producer_p99_ms
-from run import precise_cpu_seconds
+from benchkit import producing
+from benchkit.figures import compare, summary
+from benchkit.servers import new_folder
+from benchkit.usage import cpu_seconds
+from remote.buckets import metric_values, new_broker, new_bucket, producer_p99_ms
 from testkit import backups
 from testkit.cli import call
 from testkit.clusters import Cluster, Etcd
@@ -25,7 +26,6 @@ from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET
 from testkit.record_batches import build_batch
 from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_until
-from transactions import summary
 
 EXTENT_BYTES = 16 << 20
 SHORT_INTERVAL_MS = 5_000
@@ -69,8 +69,10 @@ def measure_freeze(options):
             backups.checkpoint(cluster)
             bucket.slow_down()
             load = pool.submit(producer_p99_ms, cluster, options.seconds, partitions=options.partitions, replicas=3)
-            wait_until(lambda: metric_values(f"http://{addresses[0]}", "martlet_remote_pending_offsets")[0] > 0)
-            freezes = []
+            wait_until(
+                lambda: load.done() or metric_values(f"http://{addresses[0]}", "martlet_remote_pending_offsets")[0] > 0
+            )
+            freezes = [freeze_ms()]
             while not load.done():
                 freezes.append(freeze_ms())
     ratio = statistics.median(freezes) / load.result()
@@ -81,9 +83,9 @@ def broker_upload_seconds(megabytes):
     with new_bucket() as bucket, new_broker(bucket.backup().settings) as broker:
         call(broker, "topic", "create", "events")
         call(broker, "bench", "produce", "--topic", "events", "--size", "1000", "--records", str(megabytes * 1_000))
-        before = precise_cpu_seconds(broker.pid)
+        before = cpu_seconds(broker.pid)
         size = backups.checkpoint(broker)["size"]
-        return (precise_cpu_seconds(broker.pid) - before) / (size / 1e9)
+        return (cpu_seconds(broker.pid) - before) / (size / 1e9)
 
 
 def tools_upload_seconds(megabytes):
@@ -141,11 +143,23 @@ def measure_rounds(options):
         print(f"{name} in a round: mean {statistics.mean(each):.0f}, median {summary(each)}")
 
 
-if __name__ == "__main__":
-    measurements = {
-        "latency": measure_latency,
-        "freeze": measure_freeze,
-        "upload": measure_upload,
-        "rounds": measure_rounds,
-    }
-    main(__doc__, measurements, seconds=60, megabytes=1_000, partitions=10_000, rounds=128)
+MEASUREMENTS = {
+    "latency": measure_latency,
+    "freeze": measure_freeze,
+    "upload": measure_upload,
+    "rounds": measure_rounds,
+}
+
+
+def add_options(parser):
+    parser.add_measurements(MEASUREMENTS)
+    parser.add_size("--repetitions", 5, tiny=1)
+    parser.add_size("--seconds", 60, tiny=1, help="of each load")
+    parser.add_size("--megabytes", 1_000, tiny=20)
+    parser.add_size("--partitions", 10_000, tiny=12)
+    parser.add_size("--rounds", 128, tiny=2, help="of the backup")
+
+
+def main(options):
+    for name in options.measurements:
+        MEASUREMENTS[name](options)

@@ -1,28 +1,24 @@
-"""What backup.py and tiering.py share: a bucket that seems to be far away, and the command line.
+"""What backup.py and tiering.py share: a bucket that seems to be far away, and a producer beside it.
 
 The bucket is the S3 server that the variable S3_SERVER names, with its files in memory. It is behind toxiproxy, which
 TOXIPROXY names. Both run at the lowest priority, but share the cores with the brokers.
 """
 
-import argparse
 import contextlib
 import json
 import os
-import pathlib
 import re
 import subprocess
-import tempfile
 import urllib.error
 import urllib.request
 
-from run import HERE, use_martlet
+from benchkit.options import require_variables
+from benchkit.servers import new_folder
 from testkit import backups, brokers
 from testkit.cli import call
 from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET, Versity
-from testkit.paths import RELEASE_BINARY
 from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_until
-from transactions import summary
 
 # With this interval, only `martlet remote checkpoint` begins a round.
 ONE_HOUR_MS = 3_600_000
@@ -81,13 +77,10 @@ class ProxiedBucket(Versity):
 
 
 @contextlib.contextmanager
-def new_folder(parent=HERE.parent):
-    with tempfile.TemporaryDirectory(dir=parent) as folder:
-        yield pathlib.Path(folder)
-
-
-@contextlib.contextmanager
 def new_bucket():
+    """The brokers and commands that start from now on have its credentials."""
+    require_variables("S3_SERVER", "TOXIPROXY")
+    os.environ |= {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET}
     with new_folder("/dev/shm") as folder, ProxiedBucket(os.environ["S3_SERVER"], folder) as bucket:
         yield bucket
 
@@ -114,36 +107,3 @@ def producer_p99_ms(servers, seconds, partitions=256, replicas=1):
     report = json.loads(call(servers, "bench", "produce", "--json", *load, *topic))
     (latency,) = report["latencyMilliseconds"].values()
     return latency["p99"]
-
-
-def compare(sides, repetitions, unit):
-    """Lets the sides take turns, and prints the figures of each with their ratios to those of the first side.
-
-    `sides` has a function for each name, which measures once and returns the figure.
-    """
-    figures = {name: [] for name in sides}
-    for number in range(repetitions):
-        for name in sides if number % 2 == 0 else reversed(sides):
-            os.sync()
-            figures[name].append(sides[name]())
-    base_name, *_ = sides
-    for name, values in figures.items():
-        ratios = [own / base for own, base in zip(values, figures[base_name])]
-        ratio_text = "" if name == base_name else f": {summary(ratios)} times"
-        print(f"{name:16} {summary(values)} {unit}{ratio_text}")
-
-
-def main(description, measurements, **defaults):
-    """Runs the function that the command line chooses. Each of `defaults` becomes an option for a number."""
-    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("measurement", choices=measurements)
-    parser.add_argument("--binary", default=str(RELEASE_BINARY))
-    for name, value in {"repetitions": 5, **defaults}.items():
-        parser.add_argument(f"--{name}", type=int, default=value)
-    options = parser.parse_args()
-    for variable in ("S3_SERVER", "TOXIPROXY"):
-        if variable not in os.environ:
-            parser.error(f"set {variable} to the path of that program")
-    os.environ |= {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET}
-    use_martlet(options.binary)
-    measurements[options.measurement](options)

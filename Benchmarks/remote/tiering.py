@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """What tiered storage gives, and what it costs.
 
-    Benchmarks/tiering.py read [--partitions 1]   a cold read, to eight parallel downloads of the same objects
-    Benchmarks/tiering.py latency [--seconds 60]  producers' p99 beside a reader of the bucket, to one of the disk
-    Benchmarks/tiering.py replace                 the time until an empty broker is in sync, to that without tiering
-    Benchmarks/tiering.py restore                 the time from a restore to the first record
+    read [--partitions 1]   a cold read, to eight parallel downloads of the same objects
+    latency [--seconds 60]  producers' p99 beside a reader of the bucket, to one of the disk
+    replace                 the time until an empty broker is in sync, to that without tiering
+    restore                 the time from a restore to the first record
 
 The topic has 2,000 MB, unless --megabytes says otherwise. buckets.py describes the bucket. Each repetition measures
 both sides of a ratio, and each figure is a median with its range.
@@ -18,7 +17,9 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from buckets import compare, main, new_broker, new_bucket, new_folder, producer_p99_ms
+from benchkit.figures import compare, seconds_of, summary
+from benchkit.servers import new_folder
+from remote.buckets import new_broker, new_bucket, producer_p99_ms
 from testkit import backups, brokers, wire
 from testkit.backups import TIERED
 from testkit.cli import call, martlet
@@ -28,16 +29,9 @@ from testkit.object_stores import BUCKET
 from testkit.raw import Raw, parse_fetch
 from testkit.record_batches import batch_spans
 from testkit.waiting import wait_until
-from transactions import summary
 
 RANGE_BYTES = 4 << 20
 READER_BYTES_PER_SECOND = 32_000_000
-
-
-def seconds_of(action):
-    start = time.monotonic()
-    action()
-    return time.monotonic() - start
 
 
 def fill(servers, options, settings, topic="events", partitions=16, replicas=1):
@@ -108,7 +102,8 @@ def p99_ms_beside_reader(broker, topic, options):
                 size += batch_size
             time.sleep(max(start + size / READER_BYTES_PER_SECOND - time.monotonic(), 0))
         rate = size / (time.monotonic() - start)
-    assert rate > 0.9 * READER_BYTES_PER_SECOND, f"the reader of {topic} got only {rate / 1e6:.0f} MB/s"
+    if not options.tiny:
+        assert rate > 0.9 * READER_BYTES_PER_SECOND, f"the reader of {topic} got only {rate / 1e6:.0f} MB/s"
     return load.result()
 
 
@@ -171,11 +166,22 @@ def measure_restore(options):
     print(f"seconds from the restore to the first record: {summary(times)}")
 
 
-if __name__ == "__main__":
-    measurements = {
-        "read": measure_read,
-        "latency": measure_latency,
-        "replace": measure_replace,
-        "restore": measure_restore,
-    }
-    main(__doc__, measurements, seconds=60, megabytes=2_000, partitions=1)
+MEASUREMENTS = {
+    "read": measure_read,
+    "latency": measure_latency,
+    "replace": measure_replace,
+    "restore": measure_restore,
+}
+
+
+def add_options(parser):
+    parser.add_measurements(MEASUREMENTS)
+    parser.add_size("--repetitions", 5, tiny=1)
+    parser.add_size("--seconds", 60, tiny=1, help="of each load")
+    parser.add_size("--megabytes", 2_000, tiny=5)
+    parser.add_argument("--partitions", type=int, default=1)
+
+
+def main(options):
+    for name in options.measurements:
+        MEASUREMENTS[name](options)

@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
 """Kerberos beside Apache Kafka: the broker's CPU for one login. The target for Martlet is at most 0.33 times Kafka's.
-
-    Benchmarks/kerberos_logins.py [--rounds N] [--logins N] [--warm-up N] [--binary PATH]
 
 A login is a new connection with SaslHandshake, the messages of GSSAPI, and one ApiVersions, which shows that the
 broker serves it. The client asks for no mutual authentication, like Java's. Both brokers have the same keytab with
@@ -11,17 +8,17 @@ each round runs on all, in turn and then in reverse. It needs KAFKA_HOME, and th
 krb5-admin-server, krb5-user and libkrb5-dev.
 """
 
-import argparse
 import contextlib
-import pathlib
 import statistics
 import subprocess
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-from run import precise_cpu_seconds, use_martlet
+from benchkit.compiling import compile_c
+from benchkit.figures import in_turn, summary
+from benchkit.options import require_variables
+from benchkit.servers import KAFKA_HEAP, new_folder
+from benchkit.usage import cpu_seconds
 from testkit import brokers, kerberos, sasl
-from testkit.paths import RELEASE_BINARY
 from testkit.reserved_ports import reserve_port
 
 TARGET = 0.33
@@ -51,14 +48,6 @@ class Limit:
         self.process.wait()
 
 
-def compile_limit(folder):
-    """Returns the path of the program."""
-    program = folder / "kerberos_limit"
-    source = pathlib.Path(__file__).with_name("kerberos_limit.c")
-    subprocess.run(["cc", "-O2", "-D_GNU_SOURCE", "-o", program, source, "-lgssapi_krb5", "-lkrb5"], check=True)
-    return program
-
-
 def log_in(broker, cache):
     with contextlib.closing(kerberos.Peer(broker)) as peer:
         error, _ = peer.log_in(kerberos.initiator(cache)).api_versions()
@@ -74,38 +63,36 @@ def require_replay_cache(broker, cache):
 
 
 def microseconds_per_login(broker, cache, count):
-    before = precise_cpu_seconds(broker.pid)
+    before = cpu_seconds(broker.pid)
     with ThreadPoolExecutor(CLIENTS) as pool:
         list(pool.map(lambda _: log_in(broker, cache), range(count)))
-    return (precise_cpu_seconds(broker.pid) - before) / count * 1e6
+    return (cpu_seconds(broker.pid) - before) / count * 1e6
 
 
 def make_brokers(folder, keytab):
     martlet = brokers.Martlet(folder / "martlet", kerberos.broker_settings(keytab, reserve_port()), host="localhost")
-    kafka = brokers.Kafka(folder / "kafka", prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"])
+    kafka = brokers.Kafka(folder / "kafka", prefix=KAFKA_HEAP)
     return martlet, kerberos.kerberize_kafka(kafka, keytab)
 
 
 def report(name, ratios):
-    ratio = statistics.median(ratios)
-    verdict = "met" if ratio <= TARGET else "missed"
-    spread = f"{min(ratios):.2f} to {max(ratios):.2f}"
-    print(f"{name}: the CPU per login is {ratio:.2f} of Kafka's ({spread}); the target of {TARGET} is {verdict}")
+    verdict = "met" if statistics.median(ratios) <= TARGET else "missed"
+    print(f"{name}: the CPU per login is {summary(ratios)} of Kafka's; the target of {TARGET} is {verdict}")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=6)
-    parser.add_argument("--logins", type=int, default=3_000, help="for each broker in each round")
-    parser.add_argument("--warm-up", type=int, default=20_000, help="logins at each broker before the first round")
-    parser.add_argument("--binary", type=pathlib.Path, default=RELEASE_BINARY)
-    options = parser.parse_args()
-    use_martlet(options.binary)
-    with tempfile.TemporaryDirectory() as name, kerberos.KDC(pathlib.Path(name, "realm")) as kdc:
+def add_options(parser):
+    parser.add_size("--rounds", 6, tiny=1)
+    parser.add_size("--logins", 3_000, tiny=20, help="for each broker in each round")
+    parser.add_size("--warm-up", 20_000, tiny=5, help="logins at each broker before the first round")
+
+
+def main(options):
+    require_variables("KAFKA_HOME")
+    with new_folder() as folder, kerberos.KDC(folder / "realm") as kdc:
         cache = kdc.kinit("ann", kdc.add("ann"))
         keytab = kdc.add(kerberos.SERVICE)
-        martlet, kafka = make_brokers(pathlib.Path(name), keytab)
-        program = compile_limit(pathlib.Path(name))
+        martlet, kafka = make_brokers(folder, keytab)
+        program = compile_c("security/kerberos_limit.c", folder, "-lgssapi_krb5", "-lkrb5")
         one_thread = Limit(program, keytab, threads=1)
         two_threads = Limit(program, keytab, threads=2)
         names = {martlet: "Martlet", kafka: "Kafka", one_thread: "C on one thread", two_threads: "C on two threads"}
@@ -116,14 +103,10 @@ def main():
                 require_replay_cache(server, cache)
                 microseconds_per_login(server, cache, options.warm_up)
             for number in range(options.rounds):
-                order = servers if number % 2 == 0 else reversed(servers)
+                order = in_turn(servers, number)
                 cost = {server: microseconds_per_login(server, cache, options.logins) for server in order}
                 rounds.append(cost)
                 figures = ", ".join(f"{names[server]} {cost[server]:.0f} µs" for server in servers)
-                print(f"round {number + 1}: {figures}", flush=True)
+                print(f"round {number + 1}: {figures}")
     for server in martlet, one_thread, two_threads:
         report(names[server], [cost[server] / cost[kafka] for cost in rounds])
-
-
-if __name__ == "__main__":
-    main()

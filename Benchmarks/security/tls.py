@@ -1,8 +1,5 @@
-#!/usr/bin/env python3
 """TLS beside Apache Kafka: the broker's CPU for a produce of 64 KiB and for a fetch of 1 MiB, and the rate of full
 handshakes.
-
-    Benchmarks/tls.py [--rounds N] [--scale X] [--suite NAME]
 
 Both brokers are in the page-cache class, and have TLS 1.3 with the same cipher suite and certificates on P-256. Both
 are warmed; each round runs every cell on both, in turn and then in reverse. A handshake counts when ApiVersions gets a
@@ -10,25 +7,23 @@ response over its connection. The clients share the machine, so the broker's CPU
 of disk.
 """
 
-import argparse
 import collections
 import contextlib
 import os
-import pathlib
 import ssl
 import subprocess
 import sys
-import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import producing
-from run import HERE, PAGE_CACHE, precise_cpu_seconds, use_martlet
+from benchkit import producing
+from benchkit.figures import in_turn, ratios_of, summary
+from benchkit.options import require_variables
+from benchkit.servers import KAFKA_HEAP, PAGE_CACHE, new_folder
+from benchkit.usage import cpu_seconds
 from testkit import brokers, wire
 from testkit.certificates import Identity
-from testkit.paths import RELEASE_BINARY
 from testkit.record_batches import build_batch
-from transactions import summary
 
 # How many of each make one measurement.
 CELLS = {"produce": 3_000, "fetch": 500, "handshake": 1_000}
@@ -41,9 +36,7 @@ class Server:
         settings = (
             root.broker_settings() | {"ssl.cipher.suites": suite} | (PAGE_CACHE if kind is brokers.Martlet else {})
         )
-        self.broker = stack.enter_context(
-            kind(folder / self.name, settings, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"])
-        )
+        self.broker = stack.enter_context(kind(folder / self.name, settings, prefix=KAFKA_HEAP))
         subprocess.run(
             [
                 "kcat",
@@ -113,50 +106,41 @@ class Server:
             self.handshake(200)
 
     def measure(self, cell, count):
-        cpu, start = precise_cpu_seconds(self.broker.pid), time.monotonic()
+        cpu, start = cpu_seconds(self.broker.pid), time.monotonic()
         getattr(self, cell)(count)
         return {
-            "us of CPU each": (precise_cpu_seconds(self.broker.pid) - cpu) / count * 1e6,
+            "us of CPU each": (cpu_seconds(self.broker.pid) - cpu) / count * 1e6,
             "a second": count / (time.monotonic() - start),
         }
 
 
-def main():
+def add_options(parser):
+    parser.add_size("--rounds", 5, tiny=1)
+    parser.add_size("--scale", 1.0, tiny=0.02, help="of the work in each measurement")
+    parser.add_size("--warm", 120.0, tiny=0, help="seconds of load for Kafka before the first round")
+    parser.add_argument("--suite", default="TLS_AES_256_GCM_SHA384", help="by default the one that Kafka prefers")
+
+
+def main(options):
+    require_variables("KAFKA_HOME")
     # A machine's configuration may prefer another key exchange than X25519, which Java and OpenSSL have by default.
     if os.environ.get("OPENSSL_CONF") != os.devnull:
         os.execve(sys.executable, sys.orig_argv, os.environ | {"OPENSSL_CONF": os.devnull})
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--scale", type=float, default=1, help="of the work in each measurement")
-    parser.add_argument("--warm", type=float, default=120, help="seconds of load for Kafka before the first round")
-    parser.add_argument("--suite", default="TLS_AES_256_GCM_SHA384", help="by default the one that Kafka prefers")
-    parser.add_argument("--binary", default=str(RELEASE_BINARY))
-    parser.add_argument(
-        "--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME"
-    )
-    options = parser.parse_args()
-    use_martlet(options.binary)
-    brokers.KAFKA_HOME = options.kafka
-    use_martlet(options.binary)
     found = collections.defaultdict(lambda: {"martlet": [], "kafka": []})
     with contextlib.ExitStack() as stack:
-        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
+        folder = stack.enter_context(new_folder())
         servers = [Server(kind, folder, options.suite, stack) for kind in (brokers.Martlet, brokers.Kafka)]
         for server, share in zip(servers, (0.1, 1)):
             server.warm(options.warm * share)
         for number in range(options.rounds):
             os.sync()
             for cell, count in CELLS.items():
-                for server in servers if number % 2 == 0 else reversed(servers):
+                for server in in_turn(servers, number):
                     for unit, value in server.measure(cell, int(count * options.scale)).items():
                         found[cell, unit][server.name].append(value)
     for (cell, unit), values in found.items():
-        ratios = [own / other for own, other in zip(*values.values())]
+        ratios = ratios_of(values["martlet"], values["kafka"])
         print(
             f"{cell:9} {unit:14} martlet {summary(values['martlet'])}, kafka {summary(values['kafka'])}: "
             f"kafka times {summary(ratios)}"
         )
-
-
-if __name__ == "__main__":
-    main()

@@ -1,115 +1,28 @@
-#!/usr/bin/env python3
 """How one broker carries many partitions and much data.
 
-    Benchmarks/scale.py partitions [--count 10000] [--rounds 5]   creating, stopping, starting, memory, /metrics
-    Benchmarks/scale.py recovery [--gib 10] [--partitions 200]    kill -9 while producing, then the start
-    Benchmarks/scale.py replay [--partitions 200] [--rounds 5]    the same with small batches and a full write-ahead log
-    Benchmarks/scale.py compaction [--keys 2000000] [--gib 1]     MB/s of one pass, and a producer's times meanwhile
+    partitions [--count 10000] [--rounds 5]   creating, stopping, starting, memory, /metrics
+    recovery [--gib 10] [--partitions 200]    kill -9 while producing, then the start
+    replay [--partitions 200] [--rounds 5]    the same with small batches and a full write-ahead log
+    compaction [--keys 2000000] [--gib 1]     MB/s of one pass, and a producer's times meanwhile
 
-Needs Python and, for compaction, cc; the data goes to --data and is removed at the end (--keep leaves it).
+Needs Python and, for compaction, cc; the data is removed at the end, unless --keep is given.
 """
 
-import argparse
 import itertools
 import os
-import pathlib
 import random
 import shutil
-import signal
 import statistics
-import subprocess
-import sys
 import tempfile
 import threading
 import time
-import urllib.request
 
-import producing
-import run
-from testkit.paths import RELEASE_BINARY
+from benchkit import producing
+from benchkit.compiling import compile_crc32c
+from benchkit.load import Generator, single_producer
+from benchkit.servers import Broker, new_folder
+from testkit.paths import ROOT
 from testkit.record_batches import build_batch, use_crc32c_of
-
-HERE = pathlib.Path(__file__).resolve().parent
-
-
-class Broker:
-    """A broker process, ready to serve when this returns."""
-
-    def __init__(self, binary, data, *settings):
-        self.binary = binary
-        began = time.monotonic()
-        self.process = subprocess.Popen(
-            [binary, "server", "--listen", "127.0.0.1:0", "--data", data]
-            + [word for setting in ("martlet.http.listeners=127.0.0.1:0",) + settings for word in ("--set", setting)],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-        )
-        self.lines = []
-        self.reader = threading.Thread(target=self.read_log, daemon=True)
-        self.reader.start()
-        line = self.process.stdout.readline()
-        self.start_seconds = time.monotonic() - began
-        self.start_cpu = self.cpu()
-        if not line:
-            self.process.wait()
-            self.reader.join()
-            sys.exit("the broker did not start:\n" + "".join(self.lines))
-        self.port = int(line.rsplit(":", 1)[1])
-
-    def read_log(self):
-        for line in self.process.stderr:
-            self.lines.append(line)
-
-    def cpu(self):
-        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-    def memory(self):
-        """MB resident now, and at most so far."""
-        fields = dict(
-            line.split(":", 1) for line in pathlib.Path(f"/proc/{self.process.pid}/status").read_text().splitlines()
-        )
-        return tuple(int(fields[name].split()[0]) / 1000 for name in ("VmRSS", "VmHWM"))
-
-    def create(self, topic, partitions, *settings):
-        words = [word for setting in settings for word in ("--config", setting)]
-        subprocess.run(
-            [
-                self.binary,
-                "topic",
-                "create",
-                topic,
-                "--partitions",
-                str(partitions),
-                "--bootstrap",
-                f"127.0.0.1:{self.port}",
-                "--timeout",
-                "120",
-            ]
-            + words,
-            check=True,
-            stdout=subprocess.DEVNULL,
-        )
-
-    @property
-    def http(self):
-        return next(line.rsplit("address=", 1)[1].split()[0] for line in self.lines if "metrics and health" in line)
-
-    def metrics(self):
-        with urllib.request.urlopen(f"{self.http}/metrics", timeout=60) as response:
-            return response.read()
-
-    def stop(self):
-        began = time.monotonic()
-        self.process.send_signal(signal.SIGTERM)
-        if self.process.wait() != 0:
-            sys.exit("the broker did not stop in order:\n" + "".join(self.lines[-20:]))
-        return time.monotonic() - began
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
 
 
 def partitions(options, data):
@@ -161,7 +74,6 @@ def partitions(options, data):
         f"{statistics.median(cpu):.2f} s of CPU; {memory[0]:.0f} MB, at most {memory[1]:.0f} MB"
     )
     print(f"stop without any change       {statistics.median(stops):6.2f} s ({min(stops):.2f}–{max(stops):.2f})")
-    return 0
 
 
 def report_memory(broker):
@@ -178,7 +90,7 @@ def recovery(options, data):
         producing.produce("t", {partition: large for partition in range(start, min(start + group, options.partitions))})
         for start in range(0, options.partitions, group)
     ]
-    rounds = int(options.gib * (1 << 30) / len(large) / options.partitions)
+    rounds = int((options.gib or 10) * (1 << 30) / len(large) / options.partitions)
     connection = producing.Connection(broker.port)
     began = time.monotonic()
     connection.pour(requests * rounds, in_flight=8)
@@ -187,7 +99,7 @@ def recovery(options, data):
     print(f"wrote {total / (1 << 30):.1f} GiB in {options.partitions} partitions at {total / elapsed / 1e6:.0f} MB/s")
     producer = threading.Thread(target=lambda: pour_until_killed(broker.port, requests))
     producer.start()
-    time.sleep(3)
+    time.sleep(options.kill_after)
     broker.kill()
     producer.join()
     broker = Broker(options.binary, data, *settings)
@@ -198,7 +110,6 @@ def recovery(options, data):
     )
     print(f"lines of the log about it: {len(checked)}")
     broker.stop()
-    return 0
 
 
 def replay(options, data):
@@ -211,18 +122,14 @@ def replay(options, data):
     broker = Broker(options.binary, data)
     broker.create("t", options.partitions)
     for number in range(options.rounds):
-        megabytes = 140 + 25 * number
+        megabytes = options.megabytes + 25 * number
         producing.Connection(broker.port).pour(
             requests * (megabytes * 1_000_000 // len(small) // options.partitions), in_flight=20
         )
         memory = broker.memory()[1]
         broker.kill()
         broker = Broker(options.binary, data)
-        replayed = next(
-            int(line.rsplit("bytes=", 1)[1].split()[0])
-            for line in broker.lines
-            if "replayed the write-ahead log" in line
-        )
+        replayed = int(broker.logged("replayed the write-ahead log").rsplit("bytes=", 1)[1].split()[0])
         print(
             f"{megabytes} MB written with at most {memory:.0f} MB of memory, {replayed / 1e6:.0f} MB replayed: "
             f"ready in {broker.start_seconds:.2f} s, {broker.start_cpu:.2f} s of CPU, "
@@ -231,32 +138,23 @@ def replay(options, data):
         broker.stop()
         broker = Broker(options.binary, data)
     broker.stop()
-    return 0
 
 
 def compaction(options, data):
-    folder = pathlib.Path(data + "-tools")
-    folder.mkdir()
-    try:
-        run.build(folder)
-        library = folder / "crc.so"
-        source = HERE.parent / "Sources/System/CMartletSystem"
-        subprocess.run(
-            ["cc", "-O2", "-shared", "-fPIC", f"-I{source}/include", "-o", library, source / "crc32c.c"], check=True
-        )
-        use_crc32c_of(library)
-        return compact(options, data, folder)
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
+    with new_folder() as folder:
+        use_crc32c_of(compile_crc32c(folder))
+        compact(options, data, Generator(folder))
 
 
-def compact(options, data, folder):
+def compact(options, data, generator):
     """Every key several times over, loaded while nothing is compacted; then two starts, one with and one without a
     cleaner.
     """
     settings = [f"log.flush.interval.messages={1 << 62}", "log.cleaner.backoff.ms=2000"]
     broker = Broker(options.binary, data, "log.cleaner.enable=false", *settings)
-    broker.create("c", 1, "cleanup.policy=compact", "segment.bytes=268435456", "min.cleanable.dirty.ratio=0.01")
+    broker.create(
+        "c", 1, "cleanup.policy=compact", f"segment.bytes={options.segment_bytes}", "min.cleanable.dirty.ratio=0.01"
+    )
     broker.create("t", 1)
     each = 64
     keys = iter(random.Random(1).sample(range(options.keys), options.keys))
@@ -264,7 +162,7 @@ def compact(options, data, folder):
     while group := list(itertools.islice(keys, each)):
         batches.append(build_batch([(b"key-%012d" % key, b"%08d" % key * 10) for key in group]))
     requests = [producing.produce("c", {0: b}) for b in batches]
-    rounds = max(int(options.gib * (1 << 30) / sum(map(len, batches))), 2)
+    rounds = max(int((options.gib or 1) * (1 << 30) / sum(map(len, batches))), 2)
     producing.Connection(broker.port).pour(requests * rounds, in_flight=64)
     total = sum(map(len, batches)) * rounds
     print(
@@ -276,26 +174,10 @@ def compact(options, data, folder):
         broker = Broker(options.binary, data, f"log.cleaner.enable={cleaner}", *settings)
         before = broker.cpu()
         began = time.monotonic()
-        paced = subprocess.run(
-            [
-                folder / "load",
-                str(broker.port),
-                "produce",
-                "t",
-                "1100",
-                "1",
-                "1",
-                "1000",
-                str(options.rate * 20),
-                str(options.rate),
-            ],
-            capture_output=True,
-            text=True,
-            check=True,
-        ).stdout.split()[4:]
+        times = generator.latencies_ms(broker.port, single_producer(options.rate * options.seconds), options.rate)
         print(
-            f"cleaner {cleaner}: 1 KiB at {options.rate}/s for 20 s: "
-            + ", ".join(f"{name} {value} µs" for name, value in zip(("p50", "p99", "p99.9", "longest"), paced))
+            f"cleaner {cleaner}: 1 KiB at {options.rate}/s for {options.seconds} s: "
+            + ", ".join(f"{name} {value * 1000:.0f} µs" for name, value in times.items())
         )
         if cleaner == "true":
             while (
@@ -308,10 +190,9 @@ def compact(options, data, folder):
                 print(
                     f"compacted {int(fields['before']) / 1e6:.0f} MB to {int(fields['after']) / 1e6:.0f} MB, "
                     f"{fields['keys']} keys, in {fields['ms']} ms: "
-                    f"{int(fields['before']) / 1e3 / int(fields['ms']):.0f} MB/s"
+                    f"{int(fields['before']) / 1e3 / max(int(fields['ms']), 1):.0f} MB/s"
                 )
         broker.stop()
-    return 0
 
 
 def pour_until_killed(port, requests):
@@ -323,32 +204,36 @@ def pour_until_killed(port, requests):
         return
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", choices=["partitions", "recovery", "replay", "compaction"])
-    parser.add_argument("--binary", default=str(RELEASE_BINARY))
-    parser.add_argument("--count", type=int, default=10_000)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--gib", type=float)
-    parser.add_argument("--keys", type=int, default=2_000_000)
+MEASUREMENTS = {"partitions": partitions, "recovery": recovery, "replay": replay, "compaction": compaction}
+
+
+def add_options(parser):
+    parser.add_measurements(MEASUREMENTS)
+    parser.add_size("--rounds", 5, tiny=1)
+    parser.add_size("--count", 10_000, tiny=50, help="of the partitions in the measurement partitions")
+    parser.add_size("--partitions", 200, tiny=16, help="in recovery and replay")
+    parser.add_argument("--gib", type=float, help="of data (default: 10 in recovery, 1 in compaction)")
+    parser.tiny_defaults["gib"] = 0.01
+    parser.add_size("--kill-after", 3.0, tiny=0.1, help="seconds of further writing in recovery")
+    parser.add_size("--megabytes", 140, tiny=2, help="in the first round of replay")
+    parser.add_size("--keys", 2_000_000, tiny=5_000)
+    parser.add_size("--segment-bytes", 256 << 20, tiny=2 << 20, help="of the compacted log")
+    parser.add_size("--seconds", 20, tiny=1, help="of the load while a log is compacted")
     parser.add_argument("--rate", type=int, default=1_000, help="requests a second while a log is compacted")
-    parser.add_argument("--partitions", type=int, default=200)
     parser.add_argument(
         "--flush-messages", type=int, help="log.flush.interval.messages; by default every batch is synced"
     )
-    parser.add_argument("--data", help="a new folder for the data; by default beside the sources")
+    parser.add_argument("--directory", default=ROOT / ".build", help="in which the folder for the data is made")
     parser.add_argument("--keep", action="store_true", help="leave the data where it is")
-    options = parser.parse_args()
-    options.gib = options.gib or {"recovery": 10, "compaction": 1}.get(options.what)
-    data = options.data or tempfile.mkdtemp(dir=HERE.parent, prefix=".scale-")
-    try:
-        return {"partitions": partitions, "recovery": recovery, "replay": replay, "compaction": compaction}[
-            options.what
-        ](options, data)
-    finally:
-        if not options.keep:
-            shutil.rmtree(data, ignore_errors=True)
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+def main(options):
+    for name in options.measurements:
+        data = tempfile.mkdtemp(prefix="benchmark-", dir=options.directory)
+        try:
+            MEASUREMENTS[name](options, data)
+        finally:
+            if options.keep:
+                print(f"The data is in {data}.")
+            else:
+                shutil.rmtree(data, ignore_errors=True)

@@ -1,49 +1,32 @@
-#!/usr/bin/env python3
 """MartletStreams beside Kafka Streams, in turns against one broker: a count in windows over 100,000 keys.
-
-    make build test-tools kafka-home
-    PYTHONPATH=Tests .venv/bin/python Benchmarks/swift_streams.py [--rounds 3] [--records 6000000]
 
 Both are exactly-once with their defaults: one processing thread, and a commit every 100 ms. They work off a backlog on
 4 partitions, in which a window of one minute has a million records. The first third of it is not measured, so that the
 JVM is warm. Both have to reach the same counts.
 """
 
-import argparse
 import collections
 import os
 import random
-import re
 import statistics
 import struct
-import subprocess
-import tempfile
 import time
-from pathlib import Path
 
 import confluent_kafka
 
+from benchkit.compiling import compile_java, compile_swift
+from benchkit.figures import in_turn, summary
+from benchkit.options import require_variables
+from benchkit.servers import new_folder
+from benchkit.usage import cpu_seconds, peak_resident_bytes
 from testkit import brokers, cli
-from testkit.paths import RELEASE_BINARY, ROOT
 from testkit.programs import Program
 
-SOURCES = ROOT / "Benchmarks/streams"
-BUILD = ROOT / ".build/streams-count"
 KEYS = 100_000
 PARTITIONS = 4
 RECORDS_IN_WINDOW = 1_000_000
 WINDOW_MS = 60_000
 Figures = collections.namedtuple("Figures", "rate cpu memory")
-
-
-def build():
-    subprocess.run(
-        ["swift", "build", "-q", "-c", "release", "--package-path", SOURCES, "--scratch-path", BUILD], check=True
-    )
-    path = f"{BUILD}:{brokers.KAFKA_HOME}/libs/*"
-    subprocess.run(["javac", "-proc:none", "-cp", path, "-d", BUILD, SOURCES / "Count.java"], check=True)
-    logging = f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml"
-    return {"MartletStreams": [BUILD / "release/count"], "Kafka Streams": ["java", logging, "-cp", path, "Count"]}
 
 
 def write_events(broker, count):
@@ -63,24 +46,23 @@ def write_events(broker, count):
     return expected
 
 
-def run(broker, command, name, total):
+def run(broker, command, name, options):
+    total = options.records
     cli.call(broker, "topic", "create", name, "--partitions", str(PARTITIONS))
     settings = {"bootstrap.servers": broker.address, "group.id": name, "isolation.level": "read_uncommitted"}
     observer = confluent_kafka.Consumer(settings)
     inputs = [confluent_kafka.TopicPartition("events", index) for index in range(PARTITIONS)]
     with Program(*command, broker.address, name, broker.directory / name) as program:
-        process = Path(f"/proc/{program.process.pid}")
 
         def reach(count):
             while (done := sum(max(each.offset, 0) for each in observer.committed(inputs))) < count:
                 assert not program.ended, program.lines
                 time.sleep(0.05)
-            ticks = sum(map(int, (process / "stat").read_text().rpartition(")")[2].split()[11:13]))
-            return done, time.monotonic(), ticks / os.sysconf("SC_CLK_TCK")
+            return done, time.monotonic(), cpu_seconds(program.process.pid)
 
-        before = reach(total // 3)
+        before = reach(int(total * options.warm_up)) if options.warm_up else (0, time.monotonic(), 0)
         records, seconds, cpu = (after - earlier for after, earlier in zip(reach(total), before))
-        peak = int(re.search(r"VmHWM:\s*(\d+)", (process / "status").read_text())[1]) * 1024
+        peak = peak_resident_bytes(program.process.pid)
     observer.close()
     return Figures(records / seconds, cpu / records, peak)
 
@@ -98,25 +80,28 @@ def check(broker, topic, expected):
     assert found == expected, f"{topic} has other counts"
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--records", type=int, default=6_000_000)
-    parser.add_argument("--binary", default=RELEASE_BINARY)
-    options = parser.parse_args()
-    brokers.Martlet.binary = options.binary
-    commands, results = build(), collections.defaultdict(list)
-    with (
-        tempfile.TemporaryDirectory() as directory,
-        brokers.Martlet(Path(directory), {"group.initial.rebalance.delay.ms": 0}) as broker,
-    ):
+def add_options(parser):
+    parser.add_size("--rounds", 3, tiny=1)
+    parser.add_size("--records", 6_000_000, tiny=5_000)
+    parser.add_size("--warm-up", 1 / 3, tiny=0, help="the share of the records that is not measured")
+
+
+def main(options):
+    require_variables("KAFKA_HOME")
+    results = collections.defaultdict(list)
+    settings = {"martlet.shards": 3, "group.initial.rebalance.delay.ms": 0}
+    with new_folder() as folder, brokers.Martlet(folder, settings) as broker:
+        commands = {
+            "MartletStreams": [compile_swift("streams", product="count", is_tiny=options.tiny)],
+            "Kafka Streams": compile_java("streams/Count.java", folder),
+        }
         expected = write_events(broker, options.records)
         for number in range(options.rounds):
-            for title in sorted(commands, reverse=number % 2):
+            for title in in_turn(sorted(commands), number):
                 name = f"{title.replace(' ', '')}-{number}"
                 os.sync()
-                results[title].append(run(broker, commands[title], name, options.records))
-                print(title, results[title][-1], flush=True)
+                results[title].append(run(broker, commands[title], name, options))
+                print(title, results[title][-1])
                 if number == 0:
                     check(broker, name, expected)
     print("| | records a second | µs of CPU a record | peak resident memory, MB |\n|---|--:|--:|--:|")
@@ -125,12 +110,4 @@ def main():
         print(f"| {title} | {rate:,.0f} | {cpu * 1e6:.2f} | {memory / 1e6:.0f} |")
     pairs = list(zip(results["MartletStreams"], results["Kafka Streams"]))
     ratios = [[own[index] / other[index] for own, other in pairs] for index in range(3)]
-    print(
-        "| ratio | "
-        + " | ".join(f"{statistics.median(each):.2f} ({min(each):.2f}–{max(each):.2f})" for each in ratios)
-        + " |"
-    )
-
-
-if __name__ == "__main__":
-    main()
+    print(f"| ratio | {' | '.join(map(summary, ratios))} |")

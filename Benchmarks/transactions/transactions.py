@@ -1,8 +1,5 @@
-#!/usr/bin/env python3
 """Transactions beside Apache Kafka: how many a second, how long they take, and what reading only committed records
 costs.
-
-    Benchmarks/transactions.py [--rounds N] [--seconds S] [--cells rate-1,…] [--clients java,lean] [--brokers martlet,…]
 
 Brokers: *martlet* in the page-cache class, *synced* as it is by default, *kafka* with its defaults, which is the
 page-cache class. Kafka lets a transaction wait for 20 ms if the markers of the one before are not written yet;
@@ -18,22 +15,21 @@ Clients: *java* is Kafka's producer with its defaults, *lean* is transact.c. In 
 committed records.
 """
 
-import argparse
 import collections
 import contextlib
-import pathlib
 import statistics
 import struct
 import subprocess
 import sys
-import tempfile
 import time
 
-import producing
-from run import HERE, PAGE_CACHE, precise_cpu_seconds, use_martlet
+from benchkit import producing
+from benchkit.compiling import JavaClient, compile_c
+from benchkit.figures import in_turn, summary
+from benchkit.options import require_variables
+from benchkit.servers import KAFKA_HEAP, PAGE_CACHE, create_topics, new_folder
+from benchkit.usage import cpu_seconds
 from testkit import brokers, wire
-from testkit.cli import martlet
-from testkit.paths import RELEASE_BINARY
 
 BROKERS = {
     "martlet": (brokers.Martlet, PAGE_CACHE),
@@ -47,76 +43,29 @@ PARTITIONS = 16
 
 class Clients:
     def __init__(self, folder, stack):
-        self.program, system, libraries = (
-            folder / "transact",
-            HERE.parent / "Sources/System/CMartletSystem",
-            f"{brokers.KAFKA_HOME}/libs/*",
-        )
-        subprocess.run(
-            [
-                "cc",
-                "-O2",
-                "-D_GNU_SOURCE",
-                f"-I{system}/include",
-                "-o",
-                self.program,
-                HERE / "transact.c",
-                system / "crc32c.c",
-            ],
-            check=True,
-        )
-        subprocess.run(["javac", "-proc:none", "-cp", libraries, "-d", folder, HERE / "Transact.java"], check=True)
-        self.process = subprocess.Popen(
-            [
-                "java",
-                "-Xms512M",
-                "-Xmx512M",
-                f"-Dlog4j2.configurationFile={brokers.KAFKA_HOME}/config/tools-log4j2.yaml",
-                "-cp",
-                f"{libraries}:{folder}",
-                "Transact",
-            ],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            text=True,
-        )
-        stack.callback(self.process.kill)
-
-    def java(self, *words):
-        print(*words, file=self.process.stdin, flush=True)
-        return self.process.stdout.readline() or sys.exit(f"Java's client failed in {words}")
+        self.program = compile_c("transactions/transact.c", folder)
+        self.java = JavaClient("transactions/Transact.java", folder, stack)
 
     def run(self, client, *words):
         if client == "java":
-            return self.java("run", *words)
+            return self.java.ask("run", *words)
         return subprocess.check_output([self.program, *map(str, words)], text=True, timeout=300)
 
 
 class Server:
-    def __init__(self, name, folder, clients, stack):
+    def __init__(self, name, folder, clients, stack, options):
         kind, settings = BROKERS[name]
         self.name, self.clients = name, clients
-        self.broker = stack.enter_context(
-            kind(folder / name, settings, prefix=["env", "KAFKA_HEAP_OPTS=-Xmx1G -Xms1G"])
-        )
-        martlet(
-            "topic",
-            "create",
-            "written",
-            "read",
-            "--partitions",
-            str(PARTITIONS),
-            "--timeout",
-            "60",
-            broker=self.broker,
-            status=0,
-            timeout=None,
-        )
+        self.broker = stack.enter_context(kind(folder / name, settings, prefix=KAFKA_HEAP))
+        create_topics(self.broker, "written", "read", partitions=PARTITIONS)
         self.connection, self.buffer = None, bytearray(2 << 20)
-        self.committed = {"read": int(clients.java("fill", self.broker.port, "read", PARTITIONS, 1600)), "written": 0}
+        self.committed = {
+            "read": int(clients.java.ask("fill", self.broker.port, "read", PARTITIONS, options.transactions)),
+            "written": 0,
+        }
 
     def cpu_seconds(self):
-        return precise_cpu_seconds(self.broker.pid)
+        return cpu_seconds(self.broker.pid)
 
     def write(self, client, producers, seconds, rate=0):
         before = self.cpu_seconds()
@@ -171,7 +120,7 @@ class Server:
 
     def verify(self):
         for topic, committed in self.committed.items():
-            found = int(self.clients.java("count", self.broker.port, topic))
+            found = int(self.clients.java.ask("count", self.broker.port, topic))
             if found != committed:
                 sys.exit(f"{self.name}: {committed} records were committed to {topic}, {found} are there")
         print(f"{self.name}: all {sum(self.committed.values())} committed records are in the log, and no others")
@@ -192,15 +141,10 @@ def measure(servers, options):
     for number in range(options.rounds):
         for cell in cells:
             for client in ["lean"] if cell == "read" else options.clients:
-                for server in servers if number % 2 == 0 else reversed(servers):
+                for server in in_turn(servers, number):
                     found[cell, client][server.name].append(figures(server, cell, client))
         print(f"round {number + 1} of {options.rounds}", file=sys.stderr, flush=True)
     return found
-
-
-def summary(values):
-    digits = 0 if min(values) >= 100 else 2
-    return f"{statistics.median(values):.{digits}f} ({min(values):.{digits}f}-{max(values):.{digits}f})"
 
 
 def report(found, base):
@@ -218,45 +162,27 @@ def report(found, base):
             print(f"{cell:8} {client:4} {name:11} {', '.join(parts)}")
 
 
-def some_of(known):
-    def names(text):
-        if not set(text.split(",")) <= set(known):
-            raise argparse.ArgumentTypeError(f"there are {','.join(known)}")
-        return text.split(",")
+def add_options(parser):
+    parser.add_size("--rounds", 5, tiny=1)
+    parser.add_size("--seconds", 1.75, tiny=0.3, help="of each measurement")
+    parser.add_size("--warm", 80.0, tiny=3, help="seconds of load for Kafka before the first round")
+    parser.add_size("--transactions", 1_600, tiny=160, help="that the cell read fetches")
+    parser.add_selection("--cells", CELLS)
+    parser.add_selection("--clients", ["java", "lean"])
+    parser.add_selection("--brokers", BROKERS, default=["martlet", "synced", "kafka"], help="compared with the last")
+    parser.tiny_defaults["brokers"] = ["martlet", "synced"]
 
-    return names
 
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=1.75, help="of each measurement")
-    parser.add_argument("--warm", type=float, default=80, help="seconds of load for Kafka before the first round")
-    parser.add_argument("--cells", type=some_of(CELLS), default=CELLS)
-    parser.add_argument("--clients", type=some_of(["java", "lean"]), default="java,lean")
-    parser.add_argument(
-        "--brokers", type=some_of(BROKERS), default="martlet,synced,kafka", help="compared with the last"
-    )
-    parser.add_argument("--binary", default=str(RELEASE_BINARY))
-    parser.add_argument(
-        "--kafka", default=brokers.KAFKA_HOME, required=not brokers.KAFKA_HOME, help="by default KAFKA_HOME"
-    )
-    options = parser.parse_args()
-    use_martlet(options.binary)
-    brokers.KAFKA_HOME = options.kafka
-    use_martlet(options.binary)
+def main(options):
+    require_variables("KAFKA_HOME")
     with contextlib.ExitStack() as stack:
-        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(dir=HERE.parent)))
+        folder = stack.enter_context(new_folder())
         clients = Clients(folder, stack)
-        servers = [Server(name, folder, clients, stack) for name in options.brokers]
+        servers = [Server(name, folder, clients, stack, options) for name in options.brokers]
         for server in servers:
             server.warm(options)
         report(measure(servers, options), servers[-1].name)
         for server in servers:
             server.verify()
         # Before the brokers, whose end it would complain about.
-        clients.process.kill()
-
-
-if __name__ == "__main__":
-    main()
+        clients.java.process.kill()

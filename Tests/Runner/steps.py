@@ -14,6 +14,7 @@ from pathlib import Path
 from results import Outcome, Result, SwiftEvents, count, read_junit
 
 ROOT = Path(__file__).resolve().parents[2]
+PYTHON = os.path.relpath(sys.executable, ROOT)
 # The exit status by which a command says that it cannot run here, as in Automake. Its last line is the reason.
 SKIP_STATUS = 77
 # Runs its arguments, and reports a missing program as any other failure. Its input is a pipe from the runner, which
@@ -200,7 +201,7 @@ class Pytest(Command):
     def __init__(self, name, paths, markers, workers=PROCESSORS, **variables):
         super().__init__(
             name,
-            os.path.relpath(sys.executable, ROOT),
+            PYTHON,
             "-m",
             "pytest",
             "-n",

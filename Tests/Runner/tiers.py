@@ -1,7 +1,7 @@
 """What each tier runs, in which order. CONTRIBUTING.md says which test belongs where.
 
 Parts run one after the other. Within a part, as many processes run at a time as keep the processors busy without a
-queue. Only `gate` and `mixed`, which mostly wait, run beside the parts after them.
+queue. Only `gate` and `mixed`, which leave most of the processors idle, run beside the parts after them.
 
 Tests with real processes spend much of their time waiting. They come first, and the builds of the later parts use the
 processor time that they leave idle.
@@ -15,7 +15,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from steps import PROCESSORS, ROOT, Command, Pytest, SwiftTests
+from steps import PROCESSORS, PYTHON, ROOT, Command, Pytest, SwiftTests
 
 BUILD = "build"
 # In seconds. A build with idle priority can wait long for a processor.
@@ -150,7 +150,7 @@ def quick_acceptance(name, **variables):
 
 
 def gate_acceptance(name, **variables):
-    # They run beside the quick acceptance tests, which take longer even if these have few workers.
+    # They run beside the quick tests, which take longer. More workers would only make all tests wait for a processor.
     yield Pytest(name, [*ACCEPTANCE_FOLDERS, "Tests/Examples"], "gate", max(1, PROCESSORS // 2), **variables)
 
 
@@ -200,6 +200,11 @@ def nightly_acceptance(name):
 def containers():
     yield Command("dist", "make", "--no-print-directory", "dist", "image", "ENGINE=podman", is_preparation=True)
     yield Pytest("containers", ["Tests/Packaging"], "nightly", **WITH_RELEASE)
+
+
+def benchmarks():
+    for name in listed_by(PYTHON, "Benchmarks/run.py", "list"):
+        yield Command(f"benchmark-{name}", PYTHON, "Benchmarks/run.py", name, "--tiny", timeout=900)
 
 
 def address_sanitizer():
@@ -282,6 +287,7 @@ TIERS = {
             Part("containers", containers, ("build",)),
             Part("examples", lambda: [Pytest("examples", ["Tests/Examples"], "nightly", **WITH_RELEASE)], ("build",)),
             *map(nightly_acceptance, ["acceptance", *ACCEPTANCE_FILES]),
+            Part("benchmarks", benchmarks, ("build", "build-tests"), width=SOME_WAITING),
             Part("arm64", lambda: [Pytest("arm64", ["Tests/Arm64"], "nightly")]),
             Part("address", address_sanitizer, ("build-address",), width=SOME_WAITING),
             Part("thread", thread_sanitizer, ("build-thread",), width=SOME_WAITING),

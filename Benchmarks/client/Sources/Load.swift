@@ -1,7 +1,7 @@
 import Glibc
 import MartletClient
 
-/// The Swift side of run.py, and the same program as load.c: `load produce|consume|lone BOOTSTRAP TOPIC COUNT SIZE`.
+/// The Swift side of swift_client.py, and the same program as load.c: `load produce|consume|lone BOOTSTRAP TOPIC COUNT SIZE`.
 @main
 struct Load {
     let topic: String
