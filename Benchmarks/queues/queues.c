@@ -8,6 +8,7 @@
  * count from when a record was due. Without a RATE each partition has BACKLOG records.
  *
  * The measurement begins LEAD_IN seconds after every partition has delivered, and ends after SECONDS or when a backlog is used up.
+ * With a LEAD_IN of 0 it begins at the first delivery, so that a small backlog cannot be used up before.
  * Prints its seconds, the records accepted and refused, the seconds of CPU of the broker and of this program, and the
  * 99th percentile of the seconds from produce to delivery.
  */
@@ -312,7 +313,7 @@ static void advance(double time) {
         if (rate) producer.due = time;
         break;
     case STARTING:
-        if (__builtin_popcount(delivering) < partitions) return;
+        if (__builtin_popcount(delivering) < (lead_in > 0 ? partitions : 1)) return;
         begin = time + lead_in;
         end = begin + seconds;
         break;

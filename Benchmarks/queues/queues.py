@@ -38,7 +38,7 @@ LOADS = {"rate": Load(16, 0, 0, 0.1), "work": Load(100, 0.005, 0, 4), "latency":
 ROWS = [
     # load, title, figure, wanted
     ("rate", "16 members: acknowledged records a second", lambda run: run.accepted / run.seconds, "≥ 3 ×"),
-    ("rate", "the broker's CPU for a record, ns", lambda run: run.broker_cpu / run.accepted * 1e9, "≤ 0.25 ×"),
+    ("rate", "the broker's CPU for a record, ns", lambda run: run.broker_cpu / max(run.accepted, 1) * 1e9, "≤ 0.25 ×"),
     ("rate", "the generator's CPU, % of a core", lambda run: run.generator_cpu / run.seconds * 100, ""),
     (
         "work",

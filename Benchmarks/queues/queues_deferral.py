@@ -88,7 +88,8 @@ class Server:
             seconds,
         ]
         measured, accepted, *_ = subprocess.check_output([self.folder / "queues", *map(str, words)]).split()
-        return float(accepted) / float(measured)
+        # A pause of the disk can outlast a tiny measurement, and a rate of 0 has no ratios.
+        return max(float(accepted), 1) / float(measured)
 
     def shortest_partition(self, topic):
         partitions = json.loads(call(self.broker, "topic", "describe", topic, "--json"))["partitions"]
