@@ -32,6 +32,9 @@ public struct LogSummary: Sendable {
     /// Forgets the producers that have no transaction open, and have been silent for `limit` milliseconds.
     public mutating func expireProducers(now: WallTime, after limit: Int64) { producers.expire(now: now, after: limit) }
 
+    /// Forgets every producer that has no open transaction.
+    public mutating func keepOnlyOpenTransactions() { producers.expire(now: .distantFuture, after: 0) }
+
     /// Forgets the leader epochs that have no record from this offset on.
     public mutating func removeEpochs(before offset: Int64) { epochs.truncate(before: offset) }
 }

@@ -138,7 +138,7 @@ final class PartitionUpload {
     func storeSummary() {
         guard var summary = summary.take() else { return }
         // Only replicas of a tiered partition begin with the summary. For any other, the open transactions are enough.
-        if cut.tiering == nil { summary.expireProducers(now: .distantFuture, after: 0) }
+        if cut.tiering == nil { summary.keepOnlyOpenTransactions() }
         summary.removeEpochs(before: target.lowerBound)
         manifest?.encodedSummary = summary.encoded
     }
