@@ -56,7 +56,9 @@ struct SyncState {
         let unsynced = writtenOffset - writeAhead.loggedEnd(from: durableOffset)
         if unsynced >= max(flushMessages, 1) || writeAhead.syncTarget > syncedOffset { return true }
         guard let oldest = oldestUnsyncedWrite else { return false }
-        return unsynced > 0 && now - oldest >= .milliseconds(flushMs)
+        // After the clock was set back, the age of the write is not known.
+        let isOfUnknownAge = now < oldest && flushMs < .max
+        return unsynced > 0 && (now - oldest >= .milliseconds(flushMs) || isOfUnknownAge)
     }
 
     // MARK: Writes

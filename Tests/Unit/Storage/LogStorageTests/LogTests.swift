@@ -213,6 +213,16 @@ struct LogTests {
         #expect(harness.log.syncedOffset == 11)
     }
 
+    @Test func aClockThatIsSetBackDoesNotPutOffTheSync() throws {
+        harness.configuration.flushMessages = 10
+        harness.configuration.flushMs = 500
+        harness.log.configure(harness.configuration)
+        try harness.append(Batch())
+        harness.now.timestamp -= 3_600_000
+        try harness.log.syncDue(now: harness.now)
+        #expect(harness.log.syncedOffset == 1)
+    }
+
     @Test func idleFilesAreClosedAndOpenedAgain() throws {
         for _ in 0..<100 { try harness.append(Batch(valueSize: 100)) }
         _ = try harness.offsets()
