@@ -64,8 +64,8 @@ extension Diagnosis {
             "\(letters) of share group \(queue.group.printable) cannot be written: \(queue.problem.printable)",
             why: "Their records stay unfinished and cannot be redriven, and retention may delete them meanwhile.",
             fix: """
-                give the user the permission or quota that is missing, repair the dead-letter topic, \
-                or name another in the group's errors.deadletterqueue.topic.name; \
+                start a worker, repair the dead-letter topic, or raise the quota, as the reason says; \
+                if an author lacks a permission, grant it, or take the setting over with 'martlet config set --group'; \
                 the brokers try again every second
                 """)
     }
