@@ -18,7 +18,7 @@ import Testing
     private static let author = MetadataRecord.settingAuthor(
         SettingAuthorRecord(group: "g", setting: "k", author: MetadataRecordTests.author))
     private static let oldBroker = BrokerRegistrationRecord(
-        brokerId: 1, brokerEpoch: 7, incarnationId: .zero, endpoints: [], rack: nil,
+        brokerId: 2, brokerEpoch: 7, incarnationId: .zero, endpoints: [], rack: nil,
         features: [
             SupportedFeature(name: "martlet.authorizer", minimum: 0, maximum: 1),
             SupportedFeature(name: "martlet.authentication", minimum: 0, maximum: 1),

@@ -140,7 +140,7 @@ import Testing
 
     static var protectedBroker: MetadataRecord {
         var record = BrokerRegistrationRecord(
-            brokerId: 1, brokerEpoch: 7, incarnationId: .zero, endpoints: [], rack: nil, features: [],
+            brokerId: 2, brokerEpoch: 7, incarnationId: .zero, endpoints: [], rack: nil, features: [],
             logDirectories: [], isFenced: false)
         record.protections = [.authorizer, .authentication]
         record.hasBucket = true
@@ -197,7 +197,7 @@ import Testing
         #expect(bytes(.settingAuthor(author)) == Array(authorFields.joined()))
 
         let brokerFields: [[UInt8]] = [
-            [0, 2, 2], [0, 0, 0, 1], [0, 0, 0, 0, 0, 0, 0, 7], Array(repeating: 0, count: 22),
+            [0, 2, 2], [0, 0, 0, 2], [0, 0, 0, 0, 0, 0, 0, 7], Array(repeating: 0, count: 22),
             [2], text("martlet.authentication"), text("martlet.authorizer"), [1],
         ]
         #expect(bytes(Self.protectedBroker) == Array(brokerFields.joined()))
