@@ -29,7 +29,7 @@ import Testing
         let server = try start(shards: 1)
         defer { server.stop() }
         let client = try WireClient(port: try #require(server.endpoints.first).port)
-        try client.createTopic("t")
+        try client.createTopic("t", settings: ["message.timestamp.type": "LogAppendTime"])
         for _ in 0..<20 { #expect(try client.produce([1], to: "t").error == .none) }
         let queries = (Int64(0)...20).map { DescribeLagRequest.LogQuery(topic: "t", partition: 0, offset: $0) }
         let rows = try client.call(DescribeLagRequest(logs: queries), version: 0).logs
