@@ -10,15 +10,11 @@ public struct BatchFacts: Equatable, Sendable {
     public var stamp: TimestampStamp?
     /// The offset deltas are 0, 1, 2, … or were not looked at.
     public var hasConsecutiveOffsets: Bool
-    /// A record has no timestamp, and the header does not show it. Retention reads only headers, and would give that record
-    /// the age of the others. So the batch is rebuilt with the base timestamp -1.
-    var hidesMissingTimestamp = false
 
     /// Whether the batch has to be rebuilt for a topic that stores its batches with the codec `target` (nil: as the
     /// producer sent them). Batches of old clients, whose offset deltas do not count 0, 1, 2, … in compressed batches,
     /// are rebuilt in any case, as Kafka does.
     public func needsRebuild(for target: Compression?) -> Bool {
-        if hidesMissingTimestamp { return true }
         let source = header.attributes.compression
         let target = target ?? source
         return source != target || source != Compression.none && !hasConsecutiveOffsets

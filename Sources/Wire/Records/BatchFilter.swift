@@ -55,30 +55,29 @@ public struct BatchFilter: ~Copyable {
     public static let groupSize = 64
 
     /// Like the other `filter`, but asks about a group of records at a time: `choose` appends one decision for each
-    /// record to the empty array. Without `horizon`, the batch gets none.
+    /// record to the empty array.
     ///
     /// - Throws: if the batch cannot be decompressed, or its records are malformed.
     public mutating func filter(
-        _ batch: RecordBatchView, horizon: Horizon?, choose: (_ group: [RecordView], _ decisions: inout [Bool]) -> Void
+        _ batch: RecordBatchView, horizon: Horizon, choose: (_ group: [RecordView], _ decisions: inout [Bool]) -> Void
     ) throws(CodecError) -> Outcome {
         guard let compression = batch.header.attributes.compression else { throw .corrupt }
         defer { scratch.trim() }
         let records = try scratch.decompress(batch.storedRecords, compression, limit: maximumDecompressedSize)
         let selection = try select(records, batch.header, choose)
         if selection.count == 0 { return .empty }
-        let hasDeletion = selection.hasTombstone || horizon?.isWanted == true
-        let newHorizon = hasDeletion && !batch.header.attributes.hasDeleteHorizon ? horizon?.time : nil
-        if selection.isWhole, newHorizon == nil { return .unchanged }
+        let needsHorizon = !batch.header.attributes.hasDeleteHorizon && (selection.hasTombstone || horizon.isWanted)
+        if selection.isWhole, !needsHorizon { return .unchanged }
         if selection.isWhole { kept.write(records) }
         var header = batch.header
         header.recordCount = selection.count
         if header.attributes.timestampType == .createTime { header.maxTimestamp = selection.maxTimestamp }
-        if let newHorizon {
-            try rebase(from: batch.header, to: newHorizon, count: selection.count)
-            header.baseTimestamp = newHorizon
+        if needsHorizon {
+            try rebase(from: batch.header, to: horizon.time, count: selection.count)
+            header.baseTimestamp = horizon.time
             header.attributes.hasDeleteHorizon = true
         }
-        return .rebuilt(pack(header, compression, isRebased: newHorizon != nil))
+        return .rebuilt(pack(header, compression, isRebased: needsHorizon))
     }
 
     /// The batch that `filter` rebuilt last.

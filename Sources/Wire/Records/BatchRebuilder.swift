@@ -2,8 +2,8 @@ import MartletBytes
 
 /// Rebuilds a batch for a topic that keeps its records compressed in another way than the producer did.
 ///
-/// Producer, sequence and all that stands in the records stay; the codec, the length and the checksum change, and offset
-/// deltas become 0, 1, 2, … where they were not. The base timestamp becomes -1 if a record has no timestamp.
+/// Producer, sequence, base timestamp and all that stands in the records stay; the codec, the length and the checksum
+/// change, and offset deltas become 0, 1, 2, … where they were not.
 public struct BatchRebuilder {
     public var compression: Compression
     /// Kafka's level of the codec.
@@ -29,38 +29,30 @@ public struct BatchRebuilder {
         let records = try scratch.decompress(batch.storedRecords, source, limit: maximumDecompressedSize)
         var target = ByteWriter(capacity: RecordBatchHeader.size + records.count)
         target.skipBatchHeader()
-        var header = batch.header
-        if facts.hidesMissingTimestamp {
-            header.baseTimestamp = -1
-            header.attributes.hasDeleteHorizon = false
-        }
-        if facts.hasConsecutiveOffsets, !facts.hidesMissingTimestamp {
+        if facts.hasConsecutiveOffsets {
             scratch.compress(records, compression, level: level, into: &target)
         } else {
-            let rewritten = try BatchRebuilder.rewrite(records, of: batch.header, baseTimestamp: header.baseTimestamp)
-            rewritten.withUnsafeBytes { scratch.compress($0, compression, level: level, into: &target) }
+            let renumbered = try BatchRebuilder.renumbered(records, count: batch.header.recordCount)
+            renumbered.withUnsafeBytes { scratch.compress($0, compression, level: level, into: &target) }
         }
+        var header = batch.header
         header.attributes = header.attributes.with(compression)
         if let stamp = facts.stamp {
-            header.attributes.timestampType = stamp.type
+            header.attributes = stamp.applied(to: header.attributes)
             header.maxTimestamp = stamp.maxTimestamp
         }
         target.completeBatch(header)
         return target.finish()
     }
 
-    /// Gives the records consecutive offset deltas, and timestamp deltas that count from `baseTimestamp`.
-    private static func rewrite(_ records: UnsafeRawBufferPointer, of header: RecordBatchHeader, baseTimestamp: Int64)
-        throws(CodecError) -> Buffer
-    {
-        let shift = header.baseTimestamp &- baseTimestamp
+    private static func renumbered(_ records: UnsafeRawBufferPointer, count: Int32) throws(CodecError) -> Buffer {
         var writer = ByteWriter(capacity: records.count)
-        var iterator = RecordIterator(records, count: header.recordCount)
+        var iterator = RecordIterator(records, count: count)
         var next: Int32 = 0
         do {
             while let record = try iterator.next() {
                 let fields = RecordFields(
-                    attributes: record.attributes, timestampDelta: record.timestampDelta &+ shift, offsetDelta: next,
+                    attributes: record.attributes, timestampDelta: record.timestampDelta, offsetDelta: next,
                     key: record.key, value: record.value)
                 writer.writeRecord(fields, headers: record.headers)
                 next += 1

@@ -115,7 +115,7 @@ struct SegmentCleaner: ~Copyable {
         if header.baseOffset >= mappedEnd { return .kept }
         let end = mappedEnd
         let keepsTombstones = !hasExpired(header)
-        let outcome = try filter.filter(batch, horizon: horizon(ofTombstonesIn: header)) { group, verdicts in
+        let outcome = try filter.filter(batch, horizon: horizon(isWanted: false)) { group, verdicts in
             let hashes = group.map { $0.key.map { map.hash($0) } }
             map.fetch(hashes)
             for (record, hash) in zip(group, hashes) {
@@ -158,15 +158,6 @@ struct SegmentCleaner: ~Copyable {
     private func hasExpired(_ header: RecordBatchHeader) -> Bool {
         guard options.expiresDeletions, let horizon = header.deleteHorizon else { return false }
         return horizon <= options.now.timestamp
-    }
-
-    /// A horizon replaces the base timestamp. If only that shows a missing timestamp, retention needs it. The tombstones
-    /// then stay until retention deletes them.
-    private func horizon(ofTombstonesIn header: RecordBatchHeader) -> BatchFilter.Horizon? {
-        let configuration = compaction.configuration
-        let expiresByTime = configuration.cleanupPolicy.contains(.delete) && configuration.retentionMs >= 0
-        if expiresByTime, header.lacksTimestamp, header.maxTimestamp >= 0 { return nil }
-        return horizon(isWanted: false)
     }
 
     private func horizon(isWanted: Bool) -> BatchFilter.Horizon {

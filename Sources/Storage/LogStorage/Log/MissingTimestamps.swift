@@ -23,9 +23,10 @@ public struct TimestampBound: Sendable, Equatable {
 }
 
 extension RecordBatchHeader {
-    /// Whether a record of the batch has no timestamp. `BatchRebuilder` makes a produced batch show that in its header.
+    /// Whether a record of the batch has no timestamp, as far as the header shows it.
     public var lacksTimestamp: Bool {
-        min(baseTimestamp, maxTimestamp) < 0 && recordCount > 0 && attributes.timestampType == .createTime
+        guard min(baseTimestamp, maxTimestamp) < 0 || attributes.hasMixedTimestamps else { return false }
+        return recordCount > 0 && attributes.timestampType == .createTime
     }
 }
 

@@ -349,7 +349,7 @@ extension RecordBatchHeader {
     /// compaction.
     fileprivate func timestamp(ofFirstFrom offset: Int64) -> Int64? {
         if attributes.timestampType == .logAppendTime { return maxTimestamp }
-        if attributes.hasDeleteHorizon || lacksTimestamp { return nil }
+        if attributes.hasDeleteHorizon { return nil }
         let isWhole = Int64(recordCount) == lastOffset - baseOffset + 1
         return isWhole && offset <= baseOffset ? baseTimestamp : nil
     }

@@ -61,25 +61,30 @@ struct MissingTimestampTests {
         #expect(harness.settle(harness.log.firstOffset(notOlderThan: harness.now.timestamp + Self.hour)) == nil)
     }
 
-    @Test(arguments: Compression.allCases, [false, true])
-    func aLaterRecordOfABatchCountsToo(compression: Compression, reopens: Bool) throws {
+    /// Verifies and appends one batch of tombstones, as for a produce.
+    private func produce(_ timestamps: [Int64], compression: Compression = .none) throws {
         var options = BatchBuilder.Options()
         options.compression = compression
         var builder = BatchBuilder(options)
-        for timestamp: Int64 in [5, -1, 6] { _ = builder.append(timestamp: timestamp, key: nil, value: [1]) }
+        for timestamp in timestamps {
+            _ = builder.append(timestamp: timestamp, key: Array("\(timestamp)".utf8), value: nil)
+        }
+        var bytes = builder.finish().all.bytes
         let rules = VerificationRules(
             maximumBatchSize: 1 << 20, timestampType: .createTime, timestampBeforeMaxMs: .max,
             timestampAfterMaxMs: .max, requiresKeys: false, verifiesCompressed: true, maximumDecompressedSize: 1 << 20)
-        let preparer = BatchPreparer(rules: rules, compression: nil, level: nil)
-        let prepared = builder.finish().withUnsafeBytes {
-            preparer.prepare($0, version: 9, now: harness.now, CodecScratch())
-        }
-        guard case .accepted(_, let rebuilt?) = prepared.outcome else { throw ModelFailure("the batch is not rebuilt") }
-        try harness.append(rebuilt.all.bytes)
+        let verifier = BatchVerifier(rules: rules, produceVersion: 9, now: harness.now, scratch: CodecScratch())
+        let facts = try bytes.withUnsafeBytes { try verifier.verify($0) }
+        bytes.withUnsafeMutableBytes { _ = StorableBatch($0, facts) }
+        try harness.append(bytes)
+    }
+
+    @Test(arguments: Compression.allCases, [false, true])
+    func aLaterRecordOfABatchCountsToo(compression: Compression, reopens: Bool) throws {
+        try produce([5, -1, 6], compression: compression)
         if reopens { try harness.reopen() }
         #expect(try harness.records().map(\.timestamp) == [5, -1, 6])
-        #expect(harness.settle(harness.log.timestamp(ofFirstFrom: 0)) == 5)
-        #expect(!expires(at: harness.now + .milliseconds(Self.hour / 2)))
+        #expect(!expires(at: harness.now))
     }
 
     @Test func theCompactionLagCountsFromTheLastWriteAfterARestart() throws {
@@ -96,9 +101,11 @@ struct MissingTimestampTests {
         harness.configuration.cleanupPolicy = [.compact, .delete]
         harness.configuration.segmentBytes = 5_100
         harness.log.configure(harness.configuration)
-        try harness.append([Keyed("new", "value"), Keyed("old", nil)], KeyedOptions(timestamp: -1))
+        try produce([4, -1])
         try append([5], thenReopening: true)
         _ = try #require(try harness.compact())
+        #expect(try harness.batches()[0].header.attributes.hasDeleteHorizon)
+        #expect(harness.settle(harness.log.timestamp(ofFirstFrom: 0)) == 4)
         #expect(!expires(at: harness.now + .milliseconds(Self.hour / 2)))
     }
 
