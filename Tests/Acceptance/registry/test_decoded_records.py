@@ -231,6 +231,19 @@ def test_another_schema_does_not_round_a_number_in_a_named_branch(own):
     assert all("would round the number" in reason for reason in refusals(own, target, rounded))
 
 
+@pytest.mark.parametrize("price", [0.123456789012, 1e-60])
+def test_protobuf_does_not_round_a_field_that_it_renames_or_leaves_out(own, price):
+    source = own.topic()
+    target = own.topic()
+    order = 'syntax = "proto3"; message Order { int32 id = 1; float unit_price = 2; }'
+    Registry(own.broker).register(f"{source}-value", avro(id="int", unitPrice="double"))
+    Registry(own.broker).register(f"{target}-value", {"schemaType": "PROTOBUF", "schema": order})
+    Api(own.broker).produce(source, *[{"value": {"id": 0, "unitPrice": n}, "partition": 0} for n in (0.5, price)])
+    exact, rounded = decoded(own, source)
+    own.write(target, exact)
+    assert all("would round the number" in reason for reason in refusals(own, target, rounded))
+
+
 def test_a_key_that_was_not_decoded_is_not_encoded_twice(own):
     topic = own.topic()
     _, guid = identifiers(own, f"{topic}-key", {"schema": '"string"'})

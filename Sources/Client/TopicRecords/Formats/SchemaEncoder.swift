@@ -171,28 +171,3 @@ package struct SchemaEncoder: Sendable {
         return indexes
     }
 }
-
-extension JSON {
-    /// The first number whose place in `copy` has another number. Protobuf's 64-bit integers are strings.
-    fileprivate func firstNumber(roundedIn copy: JSON) -> String? {
-        if let inner = unwrapped(comparedWith: copy) { return inner.firstNumber(roundedIn: copy) }
-        if let inner = copy.unwrapped(comparedWith: self) { return firstNumber(roundedIn: inner) }
-        if let members, let copied = copy.members {
-            let copies = Dictionary(copied.map { ($0.name, $0.value) }) { first, _ in first }
-            return members.compactMap { $0.value.firstNumber(roundedIn: copies[$0.name] ?? .null) }.first
-        }
-        if let elements, let copied = copy.elements {
-            return zip(elements, copied).compactMap { $0.firstNumber(roundedIn: $1) }.first
-        }
-        let text = stringValue ?? description
-        guard case .number(let copied) = copy, text != copied, let number = Double(text) else { return nil }
-        guard let integer = Int128(text) else { return number == Double(copied) ? nil : text }
-        return integer == Double(copied).flatMap { Int128(exactly: $0) } ? nil : text
-    }
-
-    /// The value within the name of a union's branch, as in `{"double": 0.1}`, if `other` does not have that name.
-    private func unwrapped(comparedWith other: JSON) -> JSON? {
-        guard let members, members.count == 1, other[members[0].name] == nil else { return nil }
-        return members[0].value
-    }
-}
