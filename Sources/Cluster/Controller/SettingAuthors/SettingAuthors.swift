@@ -67,6 +67,9 @@ public struct SettingAuthors: Sendable {
     ) throws(ControllerError) -> [SettingAuthorRecord] {
         let before = image.configuration(of: ConfigurationResource(kind: .group, name: group))
         let previous = image.authors(ofGroup: group)
+        // A group that has authors keeps getting them at any level. Otherwise an author who may not read the topic could
+        // repeat the setting, and so release the letters.
+        guard image.formatLevel.hasSettingAuthors || !previous.isEmpty else { return [] }
         var next = previous
         for setting in settings {
             if after[setting] == nil, after[topicSetting] == nil {
@@ -88,7 +91,7 @@ public struct SettingAuthors: Sendable {
 extension Controller {
     /// Returns the user as the sender of a request, unless a setting should be stored without its author.
     func storableSender(_ user: ActingUser?) -> SettingAuthors.Sender? {
-        guard let author = user?.stored, image.formatLevel.hasSettingAuthors else { return nil }
+        guard let author = user?.stored else { return nil }
         // ANONYMOUS would lose its permissions when the cluster is secured, and all dead letters would stop.
         if author.principal == .anonymous, !configuration.settings.hasAuthorizer { return nil }
         return SettingAuthors.Sender(author: author, size: author.encodedSize)

@@ -5,6 +5,7 @@
 /// | 0 | These are the formats of commit 27d7e6c9. |
 /// | 1 | The authors of a group's settings (`SettingAuthorRecord`). |
 /// | | The brokers' defaults of retention, in version 1 of a restore point. |
+/// | | Pauses of more than 2³¹ ms in the state of a share partition. |
 /// | | A broker's protections and whether it has a bucket, in version 2 of its registration. |
 /// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |
 ///
@@ -24,6 +25,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether restore points include the brokers' defaults of retention.
     public var hasRetentionDefaults: Bool { self >= .one }
+
+    /// Whether the state of a share partition may have a pause of more than `Int32.max` milliseconds.
+    public var hasLongSharePauses: Bool { self >= .one }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

@@ -13,7 +13,7 @@ import MartletTextFormats
 /// | the origins of schemas | a mirrored topic with the id zero |
 /// | the author of a group's setting | JSON in the group's setting `martlet.author.of.SETTING` |
 ///
-/// Only some builds after commit 27d7e6c9 stored authors at level 0. Their authors are kept, but no new ones are added.
+/// Only some builds after commit 27d7e6c9 stored authors at level 0. Only groups that have authors from them get new ones.
 enum LevelZeroEncoding {
     /// A broker of commit 27d7e6c9 tiers no topic unless all brokers have the maximum 2.
     private static let bucketFeature = SupportedFeature(name: "martlet.remote.version", minimum: 0, maximum: 2)

@@ -95,8 +95,14 @@ import Testing
         #expect(settingsByUser == ["eve": [topic]])
     }
 
+    @Test mutating func anAuthorCannotEraseItselfAtFormatLevelZero() throws {
+        try set(topic, to: "dlq.jobs", as: "eve")
+        try cluster.resetFormatLevel()
+        try set(topic, to: "dlq.jobs", as: "eve")
+        #expect(settingsByUser == ["eve": [topic]])
+    }
+
     @Test mutating func noAuthorIsStoredAtFormatLevelZero() throws {
-        try set(topic, to: "dlq.jobs", as: "admin")
         try cluster.resetFormatLevel()
         try set(topic, to: "dlq.other", as: "eve")
         #expect(cluster.image.configuration(of: group) == [topic: "dlq.other"])

@@ -9,6 +9,8 @@ public struct DeferralRules: Equatable, Sendable {
     public var delays = DelayRules()
     /// False for a topic that is only compacted. A record that is missing there was replaced by a newer one.
     public var logDeletesRecords = true
+    /// False while the cluster's format level allows no stored pause of more than `Int32.max` milliseconds.
+    public var storesLongPauses = true
     /// It decides which records a scan finds, so a change has the keys look for theirs again.
     var readsCommitted = false
 

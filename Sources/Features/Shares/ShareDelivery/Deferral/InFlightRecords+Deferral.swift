@@ -164,7 +164,8 @@ extension InFlightRecords {
         case .never(let reason): return .archiving(reason)
         case .at(let due):
             let pause = max(WallTime(timestamp: due) - admission.wall, .zero)
-            return .available(from: admission.now + pause)
+            let isStorable = deferralRules.storesLongPauses || pause.milliseconds <= Int32.max
+            return isStorable ? .available(from: admission.now + pause) : .archiving(.beyondLongestDelay)
         }
     }
 

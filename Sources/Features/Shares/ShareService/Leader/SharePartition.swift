@@ -273,7 +273,9 @@ final class SharePartition: PartitionSubscriber {
 
     private var deferralRules: DeferralRules {
         guard rules.deferral.needsScan, let topic = environment.topics[hosted.topicID] else { return rules.deferral }
-        return rules.deferral.applied(to: topic.configuration)
+        var applied = rules.deferral.applied(to: topic.configuration)
+        applied.storesLongPauses = environment.view.image.formatLevel.hasLongSharePauses
+        return applied
     }
 
     /// No worker has seen such a record, so without a dead letter nobody else would know why it is gone.
