@@ -32,6 +32,8 @@ struct DiskState: Sendable {
 
     private var directories: [Identifier: Directory] = [root: Directory()]
     private var contents: [Identifier: SimulatedContent] = [:]
+    /// The files that may have changed since the last `syncAll`. A long run has thousands of others.
+    private var changedFiles: Set<Identifier> = []
     private var modified: [Identifier: Int64] = [:]
     private var uses: [Identifier: Uses] = [:]
     private var pending: [NameChange] = []
@@ -164,6 +166,7 @@ extension DiskState {
         _ identifier: Identifier, modifiedAt now: Int64?, _ body: (inout SimulatedContent) -> Value
     ) -> Value? {
         guard contents[identifier] != nil else { return nil }
+        changedFiles.insert(identifier)
         if let now { modified[identifier] = now }
         let isCounted = uses[identifier, default: Uses()].visible > 0
         if isCounted { used -= contents[identifier]?.allocatedEnd ?? 0 }
@@ -202,6 +205,7 @@ extension DiskState {
             contents[identifier] = nil
             modified[identifier] = nil
             uses[identifier] = nil
+            changedFiles.remove(identifier)
         }
     }
 }
@@ -215,7 +219,8 @@ extension DiskState {
     }
 
     mutating func syncAll() {
-        for identifier in contents.keys { withContent(identifier, modifiedAt: nil) { $0.sync() } }
+        for identifier in changedFiles { contents[identifier]?.sync() }
+        changedFiles = []
         settle { _ in true }
     }
 
