@@ -23,12 +23,29 @@ package enum Model: String, CaseIterable, Sendable {
     case clusterTransactions
     case crashPoints
     case combined
-    case slowMirrors
-    case orderedQueues
-    case returningReplicas
     case deferral
     case backup
     case tiering
+    // Each of these is one of the models above with the `Focus` of the same name.
+    case slowMirrors
+    case slowSingleMirror
+    case loweredMinimum
+    case returningReplicas
+    case slowRolls
+    case refusedCatchUps
+    case queues
+    case interruptedQueues
+    case orderedQueues
+    case fullKeyCaches
+    case sharePositions
+    case shortLives
+    case joiningReplicas
+    case divergingReplicas
+    case fullLeaders
+    case lostBrokers
+    case delayedCuts
+    case stalledUploads
+    case tieredQueues
 
     /// The first failure of the run with this seed, after how many lives it was met, and what had been done.
     package func failure(of seed: UInt64) throws -> FailedRun? { try outcome(of: seed).failure }
@@ -50,12 +67,28 @@ package enum Model: String, CaseIterable, Sendable {
         case .clusterTransactions: try outcome(in: ClusterModelRun.withTransactions(seed: seed))
         case .crashPoints: try outcome(in: CrashPointRun(seed: seed))
         case .combined: try outcome(in: CombinedModelRun(seed: seed))
-        case .slowMirrors: try outcome(in: CombinedModelRun(seed: seed, focus: .slowMirrors))
-        case .orderedQueues: try outcome(in: CombinedModelRun(seed: seed, focus: .orderedQueues))
-        case .returningReplicas: try outcome(in: CombinedModelRun(seed: seed, focus: .returningReplicas))
         case .deferral: try outcome(in: DeferralModelRun(seed: seed))
         case .backup: try outcome(in: BackupModelRun(seed: seed))
         case .tiering: try outcome(in: BackupModelRun(seed: seed, isTiered: true))
+        case .slowMirrors: try outcome(in: CombinedModelRun(seed: seed, focus: .slowMirrors))
+        case .slowSingleMirror: try outcome(in: CombinedModelRun(seed: seed, focus: .slowSingleMirror))
+        case .loweredMinimum: try outcome(in: CombinedModelRun(seed: seed, focus: .loweredMinimum))
+        case .returningReplicas: try outcome(in: CombinedModelRun(seed: seed, focus: .returningReplicas))
+        case .slowRolls: try outcome(in: CombinedModelRun(seed: seed, focus: .slowRolls))
+        case .refusedCatchUps: try outcome(in: CombinedModelRun(seed: seed, focus: .refusedCatchUps))
+        case .queues: try outcome(in: CombinedModelRun(seed: seed, focus: .queues))
+        case .interruptedQueues: try outcome(in: CombinedModelRun(seed: seed, focus: .interruptedQueues))
+        case .orderedQueues: try outcome(in: CombinedModelRun(seed: seed, focus: .orderedQueues))
+        case .fullKeyCaches: try outcome(in: CombinedModelRun(seed: seed, focus: .fullKeyCaches))
+        case .sharePositions: try outcome(in: CombinedModelRun(seed: seed, focus: .sharePositions))
+        case .shortLives: try outcome(in: BrokerModelRun(seed: seed, etcd: nil, focus: .shortLives))
+        case .joiningReplicas: try outcome(in: ClusterModelRun(seed: seed, focus: .joiningReplicas))
+        case .divergingReplicas: try outcome(in: ClusterModelRun(seed: seed, focus: .divergingReplicas))
+        case .fullLeaders: try outcome(in: ClusterModelRun(seed: seed, focus: .fullLeaders))
+        case .lostBrokers: try outcome(in: ClusterModelRun(seed: seed, focus: .lostBrokers))
+        case .delayedCuts: try outcome(in: BackupModelRun(seed: seed, focus: .delayedCuts))
+        case .stalledUploads: try outcome(in: BackupModelRun(seed: seed, focus: .stalledUploads))
+        case .tieredQueues: try outcome(in: BackupModelRun(seed: seed, focus: .tieredQueues))
         }
     }
 

@@ -19,10 +19,16 @@ import MartletRuntime
 package final class BackupModelRun: TimedModelRun {
     package static let lives = 3
 
-    private enum Operation: CaseIterable {
+    enum Operation: CaseIterable {
         case kill, losePower, pause, etcdAway, slowDisk, disturbBucket, move, deleteRecords, limitRetention
         /// The bucket is away for so long that compaction stops waiting for it.
         case longOutage
+        /// For some rounds, the other brokers reach one broker late.
+        case delayCuts
+        case stallUpload
+
+        /// Those from which a seed chooses its mixture. Only a focus uses the others.
+        static let general = allCases.filter { ![.delayCuts, .stallUpload].contains($0) }
     }
 
     private enum TieringOperation: CaseIterable {
@@ -50,19 +56,26 @@ package final class BackupModelRun: TimedModelRun {
 
     package convenience init(seed: UInt64) throws { try self.init(seed: seed, isTiered: false) }
 
-    package init(seed: UInt64, isTiered: Bool) throws {
+    package convenience init(seed: UInt64, isTiered: Bool) throws {
+        let tiered: Set<Workload> = seed.isMultiple(of: 2) ? [.tiering] : [.tiering, .queue]
+        try self.init(seed: seed, focus: Focus(workloads: isTiered ? tiered : []))
+    }
+
+    init(seed: UInt64, focus: Focus<Operation>) throws {
         var generator = SeededGenerator(seed: seed)
-        smallThresholds = Threshold.small(withSeed: seed)
+        smallThresholds = Threshold.small(withSeed: seed).union(focus.smallThresholds)
         driver = SimulationDriver(seed: generator.next())
-        backup = BackupWorkload(driver, seed: generator.next())
-        hasQueue = isTiered && !seed.isMultiple(of: 2)
+        backup = BackupWorkload(fixedSettings: focus.settings, driver, seed: generator.next())
+        hasQueue = focus.workloads.contains(.queue)
         let settings = backup.settings.merging(hasQueue ? QueueWorkload.shortLocks : [:]) { $1 }
-        site = try Site(
-            "east", firstID: 1, size: generator.chance(0.25) ? 1 : 3, settings, driver, seed: generator.next(),
-            bucket: backup.bucket)
-        operations = Operation.allCases.filter { _ in generator.chance(0.6) } + [.slowDisk]
+        let size = focus.clusterSizes?.first ?? (generator.chance(0.25) ? 1 : 3)
+        site = try Site("east", firstID: 1, size: size, settings, driver, seed: generator.next(), bucket: backup.bucket)
+        let mixture = Operation.general.filter { _ in generator.chance(0.6) } + [.slowDisk]
+        operations = focus.operations ?? mixture
         self.generator = generator
-        if isTiered { tiering = TieringWorkload(in: site, history: history, driver, seed: ~seed) }
+        if focus.workloads.contains(.tiering) {
+            tiering = TieringWorkload(in: site, history: history, driver, seed: ~seed)
+        }
         driver.checkLasting = { [site, history] in
             for member in site.members { try member.check() }
             if let failure = history.change({ $0.failure }) { throw failure }
@@ -173,6 +186,8 @@ package final class BackupModelRun: TimedModelRun {
             case .longOutage:
                 backup.disturbBucket()
                 try driver.pass(.seconds(10))
+            case .delayCuts: try delayCuts(at: member)
+            case .stallUpload: try backup.stallAnUpload(of: site)
             case .move:
                 let partition = site.partitions[Int.random(in: site.partitions.indices, using: &generator)]
                 let count = Int.random(in: 1...3, using: &generator)
@@ -183,6 +198,17 @@ package final class BackupModelRun: TimedModelRun {
         } catch let obstacle as NotYet {
             driver.note("\(operation) fails: \(obstacle.reason)")
         }
+    }
+
+    private func delayCuts(at member: ClusterMember) throws {
+        driver.simulation.withNetworkFaults { faults in
+            for other in site.members where other !== member {
+                faults.slowDown(from: other.address, to: member.address, by: .milliseconds(30))
+            }
+        }
+        try driver.pass(.seconds(2))
+        driver.simulation.withNetworkFaults { $0.restoreLinks() }
+        try backup.checkCuts(of: site)
     }
 }
 

@@ -13,6 +13,8 @@ import MartletServerAdmin
 
 /// Gives a site a backup, disturbs its bucket, restores it into new sites, and checks what they serve.
 final class BackupWorkload {
+    /// The most frequent rounds and the shortest window that a seed can choose.
+    static let shortRounds = ["martlet.remote.interval.ms": "100", "martlet.remote.restore.window.ms": "6000"]
     private static let url = "file:///simulated"
     private static let healthyLatencyMs: Int64 = 20
 
@@ -26,16 +28,20 @@ final class BackupWorkload {
     private var nextMachine = 20
     private(set) var restoreCount = 0
 
-    /// - Parameter isLeisurely: whether rounds are rare, for a run with quiet periods of many minutes.
-    init(isLeisurely: Bool = false, _ driver: SimulationDriver, seed: UInt64) {
+    /// - Parameters:
+    ///   - isLeisurely: whether rounds are rare, for a run with quiet periods of many minutes.
+    ///   - fixedSettings: replace those that the seed chooses.
+    init(isLeisurely: Bool = false, fixedSettings: [String: String] = [:], _ driver: SimulationDriver, seed: UInt64) {
         self.driver = driver
         generator = SeededGenerator(seed: seed)
         let intervalMs: Int64 = isLeisurely ? 20_000 : [100, 500, 3_000].randomElement(using: &generator) ?? 0
-        windowMs = isLeisurely ? 200_000 : [6_000, 20_000, 600_000].randomElement(using: &generator) ?? 0
+        let randomWindowMs: Int64 =
+            isLeisurely ? 200_000 : [6_000, 20_000, 600_000].randomElement(using: &generator) ?? 0
+        windowMs = fixedSettings["martlet.remote.restore.window.ms"].flatMap { Int64($0) } ?? randomWindowMs
         settings = [
             "martlet.remote.url": Self.url, "martlet.remote.interval.ms": "\(intervalMs)",
             "martlet.remote.restore.window.ms": "\(windowMs)",
-        ]
+        ].merging(fixedSettings) { $1 }
         // A healthy bucket is faster than the writers, even if each request uploads only 2 KiB.
         bucket.state.change { $0.longestLatencyMs = Self.healthyLatencyMs }
     }

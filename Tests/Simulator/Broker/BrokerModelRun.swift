@@ -11,6 +11,14 @@ import MartletSimulatedDisk
 /// A whole broker with its clients, on one thread: processes of a simulation that talk over its network. The broker has several
 /// lives on one disk, and its clients outlive it. What they were promised holds in each life.
 package struct BrokerModelRun: TimedModelRun {
+    /// How a life ends in a run with a focus.
+    enum Ending {
+        /// In the middle of the clients' work.
+        case kill
+        /// Soon after the broker has begun to serve.
+        case earlyPowerLoss
+    }
+
     package static let lives = 6
     private static let directories = ["/a", "/b"]
     /// How long a stop may take, and how long a start.
@@ -25,6 +33,8 @@ package struct BrokerModelRun: TimedModelRun {
     private var generator: SeededGenerator
     private var disk: SimulatedFileSystem
     private var workload: TransactionWorkload?
+    /// nil leaves the faults and the end of each life to the seed.
+    private let endings: [Ending]?
     private var life = 0
     private let smallThresholds: Set<Threshold>
     /// A write or a sync fails in this life.
@@ -42,19 +52,23 @@ package struct BrokerModelRun: TimedModelRun {
 
     package init(seed: UInt64) throws { try self.init(seed: seed, etcd: nil) }
 
-    init(seed: UInt64, etcd: SimulatedEtcd?, hasTransactions: Bool = false) throws {
+    init(seed: UInt64, etcd: SimulatedEtcd?, hasTransactions: Bool = false, focus: Focus<Ending> = Focus()) throws {
+        endings = focus.operations
         self.etcd = etcd
         generator = SeededGenerator(seed: seed)
-        smallThresholds = Threshold.small(withSeed: seed)
+        smallThresholds = Threshold.small(withSeed: seed).union(focus.smallThresholds)
         simulation = Simulation(seed: generator.next())
         disk = SimulatedFileSystem(seed: generator.next())
         address = try BrokerModelRun.address(1)
-        configuration = try BrokerModelRun.configuration(hasTransactions: hasTransactions, using: &generator)
+        configuration = try BrokerModelRun.configuration(
+            hasTransactions: hasTransactions, fixedSettings: focus.settings, using: &generator)
         try start(TopicCreator(count: Int.random(in: 1...4, using: &generator), seed: generator.next()), machine: 2)
         if hasTransactions { try startTransactions() } else { try startClients() }
     }
 
-    private static func configuration(hasTransactions: Bool, using generator: inout SeededGenerator) throws
+    private static func configuration(
+        hasTransactions: Bool, fixedSettings: [String: String], using generator: inout SeededGenerator
+    ) throws
         -> BrokerConfiguration
     {
         var input = ConfigurationInput()
@@ -70,6 +84,8 @@ package struct BrokerModelRun: TimedModelRun {
             if generator.chance(0.5) { settings += [("log.roll.ms", "300"), ("log.cleaner.backoff.ms", "200")] }
         }
         settings += writeAheadSettings(using: &generator)
+        settings.removeAll { fixedSettings[$0.0] != nil }
+        settings += fixedSettings.sorted(by: <).map { ($0, $1) }
         input.arguments = settings.map { .init(key: $0.0, value: $0.1) }
         return try BrokerConfiguration(input)
     }
@@ -118,6 +134,7 @@ package struct BrokerModelRun: TimedModelRun {
     private mutating func runLife() throws {
         life += 1
         note("life \(life) begins; small thresholds: \(smallThresholds.map { "\($0)" }.sorted())")
+        if let ending = endings?.randomElement(using: &generator) { return try runLife(until: ending) }
         isDiskBroken = false
         let settles = workload != nil && (life == BrokerModelRun.lives || generator.chance(0.15))
         if !settles { injectFaults() }
@@ -135,6 +152,22 @@ package struct BrokerModelRun: TimedModelRun {
             guard isPowerCut else { throw ModelFailure("start: the broker does not start: \(error)") }
             crash()
         }
+    }
+
+    private mutating func runLife(until ending: Ending) throws {
+        let broker = try SimulatedBroker(configuration, at: address, on: disk, in: simulation, etcd: etcd)
+        _ = try serves(broker)
+        switch ending {
+        case .kill:
+            try readEverything()
+            _ = try isInterrupted(afterSteps: Int.random(in: 0..<1_500, using: &generator))
+            note("kill")
+            disk = disk.kill()
+        case .earlyPowerLoss:
+            _ = try isInterrupted(afterSteps: Int.random(in: 0..<100, using: &generator))
+            crash()
+        }
+        broker.kill()
     }
 
     /// Lets the clients work for a while. False where the power is cut meanwhile.

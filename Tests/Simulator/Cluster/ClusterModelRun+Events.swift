@@ -29,6 +29,11 @@ enum Disturbance: CaseIterable {
     case diskHangs
     case diskFails
     case clockJumps
+    /// All replicas of some partition are killed, and stay down until their leases have ended.
+    case killReplicas
+
+    /// Those from which a seed chooses its mixture. Only a focus uses the others.
+    static let general = allCases.filter { $0 != .killReplicas }
 }
 
 extension ClusterModelRun {
@@ -42,6 +47,7 @@ extension ClusterModelRun {
         case .comeBack: try members.filter { $0.broker == nil }.randomElement(using: &generator)?.start()
         case .kill: member.kill()
         case .killLeader: leader()?.kill()
+        case .killReplicas: try killReplicas()
         case .relay: try relay()
         case .losePower: member.losePower(using: &generator)
         case .killAll: for member in members { member.kill() }
@@ -134,6 +140,13 @@ extension ClusterModelRun {
             try member.losePartition(using: &generator)
         }
         audit.diskWasLost(of: member.node, metadata.image)
+    }
+
+    private mutating func killReplicas() throws {
+        let partitions = metadata.image.topics.all.flatMap(\.partitions)
+        let replicas = partitions.randomElement(using: &generator)?.replicas ?? []
+        for member in members where replicas.contains(member.node) { member.kill() }
+        try pass(.seconds(15))
     }
 
     private mutating func relay() throws {

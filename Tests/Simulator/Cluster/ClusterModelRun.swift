@@ -25,12 +25,13 @@ package struct ClusterModelRun: TimedModelRun {
     let members: [ClusterMember]
     var generator: SeededGenerator
     /// What may go wrong.
-    let disturbances: [Disturbance]
+    private(set) var disturbances: [Disturbance]
+    private var hasLongDisturbances = true
     /// How many topics the clients create in the first life.
     private(set) var topicCount = 0
     private var workload: TransactionWorkload?
     private var life = 0
-    private let smallThresholds: Set<Threshold>
+    private var smallThresholds: Set<Threshold>
     private var clients: [SimulatedProcess] = []
 
     package var acknowledged: Int { world.change { $0.acknowledged } }
@@ -42,6 +43,13 @@ package struct ClusterModelRun: TimedModelRun {
 
     package init(seed: UInt64) throws {
         try self.init(seed: seed, size: nil, BalancerSettings.settings(withSeed: seed).sorted(by: <).map { ($0, $1) })
+    }
+
+    init(seed: UInt64, focus: Focus<Disturbance>) throws {
+        try self.init(seed: seed, size: focus.clusterSizes?.first, focus.settings.sorted(by: <).map { ($0, $1) })
+        disturbances = focus.operations ?? disturbances
+        smallThresholds.formUnion(focus.smallThresholds)
+        hasLongDisturbances = false
     }
 
     /// A run whose producers use transactions.
@@ -70,7 +78,7 @@ package struct ClusterModelRun: TimedModelRun {
                 id, settings: settings + moreSettings, in: simulation, etcd, using: &generator, observe: audit.observe)
         }
         // Each run has its own mixture, so that what is frequent does not hide what needs peace.
-        let mixture = Disturbance.allCases.filter { _ in generator.chance(0.4) }
+        let mixture = Disturbance.general.filter { _ in generator.chance(0.4) }
         disturbances = mixture + [.kill, .comeBack]
         self.generator = generator
     }
@@ -138,7 +146,9 @@ package struct ClusterModelRun: TimedModelRun {
             try disturb()
             try passSome()
             // Long enough for leases, lags, sessions and idle connections to end, and for leaders to be balanced.
-            if generator.chance(0.08) { try pass(.seconds(Int64.random(in: 10...900, using: &generator))) }
+            if hasLongDisturbances, generator.chance(0.08) {
+                try pass(.seconds(Int64.random(in: 10...900, using: &generator)))
+            }
             if generator.chance(0.3) { try repair() }
         }
         try heal()

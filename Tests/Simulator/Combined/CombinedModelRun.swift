@@ -18,17 +18,6 @@ import MartletRuntime
 /// Every fourth seed also has quiet periods of minutes, for what only happens after a long time. The README says which
 /// seeds have which workloads.
 package final class CombinedModelRun: TimedModelRun {
-    /// A part of the model that runs alone, because the whole meets its rare cases too seldom.
-    package enum Focus {
-        /// The only operation throttles the mirrors, so that one is slow at the moment when its source removes a
-        /// transaction's marker.
-        case slowMirrors
-        /// The only workload is the `OrderedQueueWorkload`.
-        case orderedQueues
-        /// The only operation moves a compacted partition off a broker and back, so that the broker misses tombstones.
-        case returningReplicas
-    }
-
     package static let lives = 4
     /// Lets producers, transactional ids and idle connections expire within a quiet period.
     private static let shortExpiry = [
@@ -38,7 +27,9 @@ package final class CombinedModelRun: TimedModelRun {
         "connections.max.idle.ms": "60000", "log.cleaner.backoff.ms": "1000",
     ]
 
-    private let focus: Focus?
+    private let workloads: Set<Workload>
+    /// Whether a focus has set the sizes of the sites. `west`, if there is one, then neither grows nor has workloads.
+    private let hasFixedSites: Bool
     private let driver: SimulationDriver
     private let sites: [Site]
     /// The mirror in `target` has the name of its source.
@@ -52,16 +43,12 @@ package final class CombinedModelRun: TimedModelRun {
     /// Each run has its own mixture, so that what is frequent does not hide what needs peace.
     private let operations: [Operation]
     private let hasQuietPeriods: Bool
-    private let hasQueues: Bool
     private var queues: [QueueWorkload] = []
-    private let hasLagAudits: Bool
     private var lagAudits: [LagHistoryAudit] = []
     private var httpQueues: [HTTPQueueWorkload] = []
-    private let hasWriters: Bool
     /// nil for a run without an `orderedQueue`.
     private let orderedQueueSeed: UInt64?
     private var orderedQueue: OrderedQueueWorkload?
-    private let hasRedrives: Bool
     private var redrives: RedriveWorkload?
     /// nil for a run without `topicRules`.
     private let topicRulesSeed: UInt64?
@@ -81,28 +68,21 @@ package final class CombinedModelRun: TimedModelRun {
 
     package convenience init(seed: UInt64) throws { try self.init(seed: seed, focus: nil) }
 
-    package init(seed: UInt64, focus: Focus?) throws {
-        self.focus = focus
+    init(seed: UInt64, focus: Focus<Operation>?) throws {
         var generator = SeededGenerator(seed: seed)
-        smallThresholds = Threshold.small(withSeed: seed)
+        smallThresholds = Threshold.small(withSeed: seed).union(focus?.smallThresholds ?? [])
         driver = SimulationDriver(seed: generator.next())
-        let hasWorkloads = focus == nil
-        hasQuietPeriods = hasWorkloads && seed.isMultiple(of: 4)
-        // Workers that poll make quiet periods costly, so few seeds have both.
-        let hasEverything = seed.isMultiple(of: 32)
-        hasQueues = hasWorkloads && (!seed.isMultiple(of: 2) || hasEverything)
-        hasRedrives = hasWorkloads && (seed % 4 >= 2 || hasEverything)
-        hasLagAudits = hasWorkloads && seed % 8 == 7
-        hasWriters = focus != .orderedQueues
-        let hasOrderedQueue = focus == .orderedQueues || (hasWorkloads && (seed % 8 == 3 || hasEverything))
-        orderedQueueSeed = hasOrderedQueue ? ~seed : nil
-        topicRulesSeed = hasWorkloads && (seed % 8 == 5 || hasEverything) ? ~seed : nil
+        hasQuietPeriods = focus == nil && seed.isMultiple(of: 4)
+        hasFixedSites = focus?.clusterSizes != nil
+        workloads = focus?.workloads ?? Self.workloads(withSeed: seed)
+        orderedQueueSeed = workloads.contains(.orderedQueue) ? ~seed : nil
+        topicRulesSeed = workloads.contains(.topicRules) ? ~seed : nil
         var settings = QueueWorkload.shortLocks
         if hasQuietPeriods { settings.merge(Self.shortExpiry) { $1 } }
-        if hasLagAudits { settings.merge(LagHistoryAudit.frequentSamples) { $1 } }
-        if hasWorkloads { settings.merge(BalancerSettings.settings(withSeed: seed)) { $1 } }
+        if workloads.contains(.lagAudit) { settings.merge(LagHistoryAudit.frequentSamples) { $1 } }
+        settings.merge(focus?.settings ?? BalancerSettings.settings(withSeed: seed)) { $1 }
         var backup: (workload: BackupWorkload, site: Int)?
-        if hasWorkloads, [4, 5, 6].contains(seed % 8) || hasEverything {
+        if workloads.contains(.backup) {
             backup = (BackupWorkload(isLeisurely: hasQuietPeriods, driver, seed: ~seed), site: Int(seed / 8 % 2))
         }
         self.backup = backup
@@ -112,25 +92,46 @@ package final class CombinedModelRun: TimedModelRun {
                 name, firstID: firstID, size: size, settings.merging(workload?.settings ?? [:]) { $1 }, driver,
                 seed: generator.next(), bucket: workload?.bucket)
         }
-        let east = try makeSite(0, name: "east", firstID: 1, size: generator.chance(0.5) ? 3 : 4, driver)
-        let west = try makeSite(1, name: "west", firstID: 11, size: 1, driver)
-        sites = [east, west]
-        mirrors = Array([(east, west), (west, east)].shuffled(using: &generator).prefix(generator.chance(0.5) ? 1 : 2))
-        catalogs = sites.map(Catalog.init)
-        let mixture = Operation.allCases.filter { _ in generator.chance(0.5) } + [.slowDisk, .addToCatalog]
-        switch focus {
-        case .slowMirrors: operations = [.throttleMirror]
-        case .returningReplicas: operations = [.moveAwayAndBack]
-        case .orderedQueues, nil: operations = mixture
+        let sizes = focus?.clusterSizes ?? [generator.chance(0.5) ? 3 : 4, 1]
+        let east = try makeSite(0, name: "east", firstID: 1, size: sizes[0], driver)
+        if sizes.count == 1 {
+            sites = [east]
+            mirrors = []
+        } else {
+            let west = try makeSite(1, name: "west", firstID: 11, size: sizes[1], driver)
+            sites = [east, west]
+            let directions = hasFixedSites ? [(east, west)] : [(east, west), (west, east)]
+            mirrors = Array(directions.shuffled(using: &generator).prefix(generator.chance(0.5) ? 1 : 2))
         }
+        catalogs = sites.map(Catalog.init)
+        let mixture = Operation.general.filter { _ in generator.chance(0.5) } + [.slowDisk, .addToCatalog]
+        operations = focus?.operations ?? mixture
         self.generator = generator
-        if let backup, (seed / 16).isMultiple(of: 2) {
+        if let backup, workloads.contains(.tiering) {
             tiering = TieringWorkload(in: sites[backup.site], history: history, driver, seed: ~seed)
         }
         driver.check = { [sites] in for site in sites { try site.checkDurability() } }
         driver.checkLasting = { [sites, history] in
             for member in sites.flatMap(\.members) { try member.check() }
             if let failure = history.change({ $0.failure }) { throw failure }
+        }
+    }
+
+    private static func workloads(withSeed seed: UInt64) -> Set<Workload> {
+        // Workers that poll make quiet periods costly, so few seeds have both.
+        let hasEverything = seed.isMultiple(of: 32)
+        return Set(Workload.allCases).filter { workload in
+            switch workload {
+            case .writers: true
+            case .queue, .httpQueue: !seed.isMultiple(of: 2) || hasEverything
+            case .orderedQueue: seed % 8 == 3 || hasEverything
+            case .sharePositions: seed % 4 != 2
+            case .redrives: seed % 4 >= 2 || hasEverything
+            case .lagAudit: seed % 8 == 7
+            case .topicRules: seed % 8 == 5 || hasEverything
+            case .backup: [4, 5, 6].contains(seed % 8) || hasEverything
+            case .tiering: (seed / 16).isMultiple(of: 2)
+            }
         }
     }
 
@@ -154,7 +155,7 @@ package final class CombinedModelRun: TimedModelRun {
             history.change { $0.isPaused = false }
             orderedQueue?.setProducing(true)
             redrives?.resume()
-            if generator.chance(sites[1].isCluster ? 0.3 : 0.8) {
+            if !hasFixedSites, generator.chance(sites[1].isCluster ? 0.3 : 0.8) {
                 try sites[1].isCluster ? sites[1].shrink() : sites[1].grow()
             }
             for _ in 0..<Int.random(in: 2...10, using: &generator) {
@@ -216,15 +217,18 @@ package final class CombinedModelRun: TimedModelRun {
     private func begin() throws {
         for site in sites {
             try site.createTopics()
-            if hasQueues {
+            if hasFixedSites, site !== sites[0] { continue }
+            if workloads.contains(.queue) {
                 let queue = try QueueWorkload(in: site, firstMachine: 220 + 2 * queues.count, driver, using: &generator)
                 queues.append(queue)
-                if hasLagAudits { lagAudits.append(LagHistoryAudit(of: queue.group, in: site)) }
+                if workloads.contains(.lagAudit) { lagAudits.append(LagHistoryAudit(of: queue.group, in: site)) }
+            }
+            if workloads.contains(.httpQueue) {
                 let machine = 235 + 2 * httpQueues.count
                 httpQueues.append(
                     try HTTPQueueWorkload(in: site, firstMachine: machine, driver, seed: generator.next()))
             }
-            for number in 0..<3 where hasWriters {
+            for number in 0..<3 where workloads.contains(.writers) {
                 let writer = try SiteClient(
                     on: 200 + writers.count, bootstrap: site.members.map(\.id), driver, seed: generator.next())
                 let id = number == 0 ? nil : "\(site.name)\(number)"
@@ -234,7 +238,7 @@ package final class CombinedModelRun: TimedModelRun {
                 writers.append(writer)
             }
         }
-        if hasQueues || hasQuietPeriods {
+        if workloads.contains(.sharePositions) {
             positions = try SharePositionWorkload(in: sites[0], driver, seed: generator.next())
         }
         if let orderedQueueSeed {
@@ -243,7 +247,9 @@ package final class CombinedModelRun: TimedModelRun {
         if let topicRulesSeed, let backup {
             topicRules = try TopicRulesWorkload(in: sites[backup.site], driver, seed: topicRulesSeed)
         }
-        if hasRedrives { redrives = try RedriveWorkload(in: any(sites), driver, seed: generator.next()) }
+        if workloads.contains(.redrives) {
+            redrives = try RedriveWorkload(in: any(sites), driver, seed: generator.next())
+        }
         for (source, target) in mirrors {
             let settings: [MirrorSettings.Key: String?] = [
                 .source: source.brokers.map { "10.0.0.\($0):9092" }.joined(separator: ","), .topics: "*",
@@ -277,7 +283,7 @@ package final class CombinedModelRun: TimedModelRun {
 
 extension CombinedModelRun {
     /// What an operator does, or what happens to a machine. Faults last until `repair`.
-    fileprivate enum Operation: CaseIterable {
+    enum Operation: CaseIterable {
         case kill, losePower, restart, pause, isolate, etcdAway
         /// Only one broker of a site is left, while `min.insync.replicas` is lowered.
         case lowerMinimum
@@ -290,6 +296,16 @@ extension CombinedModelRun {
         case deleteRecords, changeSetting, limitRetention
         case throttleMirror, pauseMirror
         case addToCatalog, removeFromCatalog
+        case moveCompactedAwayAndBack
+        /// A broker's disk is slow, then the broker loses power, and then all faults end.
+        case losePowerWhileSlow
+        /// The rate never changes. A change would make the mirror check its source, as it does at its start.
+        case keepMirrorThrottled
+
+        /// Those from which a seed chooses its mixture. Only a focus uses the others.
+        static let general = allCases.filter {
+            ![.moveCompactedAwayAndBack, .losePowerWhileSlow, .keepMirrorThrottled].contains($0)
+        }
 
         var isAboutMirror: Bool { [.lowerMinimum, .throttleMirror, .pauseMirror].contains(self) }
     }
@@ -304,6 +320,12 @@ extension CombinedModelRun {
             switch operation {
             case .kill: member.kill()
             case .losePower: member.losePower(using: &generator)
+            case .losePowerWhileSlow:
+                try site.awaitHealth()
+                trouble(member, .slow(.milliseconds(60)))
+                try driver.pass(.milliseconds(Int64.random(in: 1_000...3_000, using: &generator)))
+                member.losePower(using: &generator)
+                try repair()
             case .restart:
                 try site.stop(member)
                 try member.start()
@@ -320,7 +342,7 @@ extension CombinedModelRun {
             case .catchUpOnNearlyFullDisk: try catchUpOnNearlyFullDisk(member)
             case .failingDisk: trouble(member, .failing)
             case .move: try move(anyPartition(in: site), in: site)
-            case .moveAwayAndBack where focus == .returningReplicas:
+            case .moveCompactedAwayAndBack:
                 try moveAwayAndBack(TopicPartition(topic: site.topics.compacted, partition: 0), from: member, in: site)
                 // With a second broker down, the next move would meet no writes.
                 try repair()
@@ -329,6 +351,9 @@ extension CombinedModelRun {
             case .changeSetting: try changeSetting(in: site)
             case .limitRetention: try site.limitRetention(noting: history, using: &generator)
             case .throttleMirror: try throttleMirror(in: site)
+            case .keepMirrorThrottled:
+                try alterMirror(in: site, ["bytes.per.second": "2500"])
+                try driver.pass(.seconds(5))
             case .pauseMirror: try alterMirror(in: site, ["state": "paused"])
             case .addToCatalog: try catalogs[index].add(any(Catalog.Kind.allCases), in: life, through: member, driver)
             case .removeFromCatalog:
