@@ -1,11 +1,11 @@
-import Glibc
+import Foundation
 import MartletBugInjection
 import MartletFiles
 import MartletLogging
 import MartletModelSupport
 import MartletSimulator
 
-/// Plants one bug after the other, lets the simulation look for it, and prints a table of what it found. The same seeds
+/// Plants each bug by itself, lets the simulation look for it, and prints a table of what it found. The same seeds
 /// without the bug must find nothing.
 ///
 ///     PlantedBugs              looks for all of them, from seed MARTLET_SEED (1) on
@@ -13,6 +13,9 @@ import MartletSimulator
 ///     PlantedBugs MODEL        looks for those that this model has to find
 ///     PlantedBugs BUG SEED     shows what a run with the bug did before it failed
 ///     PlantedBugs list         prints the names of the bugs
+///     PlantedBugs record FILE  looks for all of them, and replaces the table in this file if all are found
+///
+/// MARTLET_SEARCHES is the number of searches that run at a time. The default is one for each processor.
 @main struct PlantedBugs {
     static func main() throws {
         guard isPlantable else {
@@ -23,30 +26,28 @@ import MartletSimulator
         if arguments == ["list"] { return print(PlantedBug.allCases.map { "\($0)" }.joined(separator: "\n")) }
         if arguments.count == 2, let seed = UInt64(arguments[2]) { return try show(bugs(named: arguments[1])[0], seed) }
         LogSystem.shared.setLevel(.critical)
-        if arguments.count == 4, arguments[1] == Search.childCommand, let model = Model(rawValue: arguments[3]),
-            let first = UInt64(arguments[4])
-        {
-            return try Search(bug: bugs(named: arguments[2])[0], model: model, firstSeed: first).runInChild()
+        if arguments.count == 4, let model = Model(rawValue: arguments[3]), let first = UInt64(arguments[4]) {
+            let search = Search(bug: bugs(named: arguments[2])[0], model: model, firstSeed: first)
+            if arguments[1] == Search.childCommand { return try search.runInChild() }
+            if arguments[1] == ResultTable.childCommand { try ResultTable.printRowInChild(of: search) }
         }
-        let wanted = arguments.first.map(bugs) ?? PlantedBug.allCases
-        let first = getenv("MARTLET_SEED").flatMap { UInt64(String(cString: $0)) } ?? 1
-        let searches = wanted.flatMap { bug in bug.models.map { Search(bug: bug, model: $0, firstSeed: first) } }
-        var failed = 0
-        print("| planted bug | model | seed | runs | seconds | what was noticed |")
-        print("|---|---|---|---|---|---|")
-        for search in searches {
-            defer { fflush(nil) }
-            do {
-                let found = try row(of: search)
-                if found == nil { failed += 1 }
-                print(found ?? "| \(search.bug) | \(search.model) | not found | | \(search.limit) | |")
-            } catch let interruption as Search.Interruption {
-                failed += 1
-                print("| \(search.bug) | \(search.model) | interrupted | | | \(interruption.reason) |")
-            }
+        if arguments.count == 2, arguments[1] == "record" {
+            return try search(for: PlantedBug.allCases).record(inFile: arguments[2])
         }
-        print("\n\(searches.count - failed) of \(searches.count) were found, from seed \(first) on.")
-        exit(failed == 0 ? 0 : 1)
+        try search(for: arguments.first.map(bugs) ?? PlantedBug.allCases)
+    }
+
+    /// Exits with 1 unless all bugs are found.
+    @discardableResult
+    private static func search(for bugs: [PlantedBug]) throws -> ResultTable {
+        let environment = ProcessInfo.processInfo.environment
+        let first = environment["MARTLET_SEED"].flatMap { UInt64($0) } ?? 1
+        let width = environment["MARTLET_SEARCHES"].flatMap { Int($0) } ?? ProcessInfo.processInfo.activeProcessorCount
+        let searches = bugs.flatMap { bug in bug.models.map { Search(bug: bug, model: $0, firstSeed: first) } }
+        let table = try ResultTable(running: searches, width: max(width, 1))
+        print("\n\(table.foundCount) of \(searches.count) were found, from seed \(first) on.")
+        guard table.foundCount == searches.count else { exit(1) }
+        return table
     }
 
     private static var isPlantable: Bool {
@@ -55,18 +56,6 @@ import MartletSimulator
         #else
         return false
         #endif
-    }
-
-    /// nil where the bug was not found, or where its seed fails without it as well.
-    private static func row(of search: Search) throws -> String? {
-        guard let found = try search.run() else { return nil }
-        if let failure = try search.model.failure(of: found.seed) {
-            print("seed \(found.seed) fails without \(search.bug): \(failure.description)")
-            return nil
-        }
-        let figures = "\(found.seed) | \(found.seed &- search.firstSeed + 1) | \((found.seconds * 100).rounded() / 100)"
-        return
-            "| \(search.bug) | \(search.model) | \(figures) | \(found.noticed.prefix(90).replacing("|", with: "/")) |"
     }
 
     private static func bugs(named name: String) -> [PlantedBug] {

@@ -20,41 +20,33 @@ struct Search {
         let reason: String
     }
 
-    /// The first argument of the child process; the bug, the model and the first seed follow.
+    /// The first argument of the child process; `arguments` follow.
     static let childCommand = "search"
 
     let bug: PlantedBug
     let model: Model
     let firstSeed: UInt64
 
-    /// Seconds of the processor. A seed of `combined` takes about twenty, and only one in thirty finds its rarest bug.
-    var limit: Double {
-        let slowModels: [Model] = [.combined, .slowMirrors, .orderedQueues, .returningReplicas, .backup, .tiering]
-        return slowModels.contains(model) ? 1_800 : 300
-    }
+    /// What describes this search to a child process.
+    var arguments: [String] { ["\(bug)", model.rawValue, "\(firstSeed)"] }
+
+    /// The seconds of the processor after which no further seed begins.
+    static let limit = 600.0
 
     /// Looks for the bug in a child process.
     ///
     /// - Returns: nil if the time is up.
     /// - Throws: an `Interruption`, or if the child process cannot be started.
     func run() throws -> Finding? {
-        let child = Process()
-        let output = Pipe()
         let before = Search.secondsOfChildren
-        child.executableURL = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath()
-        child.arguments = [Search.childCommand, "\(bug)", model.rawValue, "\(firstSeed)"]
-        child.environment = ProcessInfo.processInfo.environment.merging(["SWIFT_BACKTRACE": "enable=no"]) { $1 }
-        child.standardOutput = output
-        try child.run()
-        let lines = String(decoding: try output.fileHandleForReading.readToEnd() ?? Data(), as: UTF8.self)
-            .split(separator: "\n")
-        child.waitUntilExit()
-        let isSignal = child.terminationReason == .uncaughtSignal
-        let hasTrapped = isSignal && [SIGILL, SIGTRAP].contains(child.terminationStatus)
-        guard hasTrapped || child.terminationStatus == 0 else {
+        let child = try ChildProcess(arguments: [Search.childCommand] + arguments)
+        let lines = try child.readUntilExit().split(separator: "\n")
+        let isSignal = child.process.terminationReason == .uncaughtSignal
+        let hasTrapped = isSignal && [SIGILL, SIGTRAP].contains(child.process.terminationStatus)
+        guard hasTrapped || child.process.terminationStatus == 0 else {
             let cause = isSignal ? "signal" : "exit status"
             let seed = lines.last { UInt64($0) != nil } ?? "none"
-            throw Interruption(reason: "\(cause) \(child.terminationStatus) at seed \(seed)")
+            throw Interruption(reason: "\(cause) \(child.process.terminationStatus) at seed \(seed)")
         }
         guard let last = lines.lastIndex(where: { UInt64($0) != nil }), let seed = UInt64(lines[last]) else {
             return nil
@@ -65,25 +57,16 @@ struct Search {
 
     /// Prints each seed before it runs, and after the last one what has failed, if anything has.
     func runInChild() throws {
-        Search.exitWithParent()
+        ChildProcess.exitWithParent()
         #if PLANTED_BUGS
         PlantedBug.plant(bug)
         #endif
         var seed = firstSeed
-        while Double(clock()) / 1_000_000 < limit {
+        while Double(clock()) / 1_000_000 < Search.limit {
             print(seed)
             fflush(nil)
             if let failure = try model.failure(of: seed) { return print(failure.description) }
             seed &+= 1
-        }
-    }
-
-    /// Ends this process when the parent is gone, even by kill -9: `poll` reports a pipe that has lost its reader.
-    private static func exitWithParent() {
-        Thread.detachNewThread {
-            var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
-            while output.revents == 0 { poll(&output, 1, -1) }
-            _exit(1)
         }
     }
 
@@ -109,8 +92,9 @@ extension PlantedBug {
         case .cleanedSegmentNotSynced, .compactionForgetsProducers: [.compaction]
         case .highWatermarkAheadOfSync, .failedRoundForgotten, .manyFilesNotSynced: [.partitions]
         case .frameNotSynced, .writeAheadNamesNotSynced, .refusedWriteConfirmed, .releasedBeforeSync,
-            .checkpointCoversLaterFrames, .replayNotSynced, .recoveredLogsNotSynced, .flushToClosedFileNotSynced:
+            .checkpointCoversLaterFrames, .replayNotSynced, .flushToClosedFileNotSynced:
             [.broker]
+        case .recoveredLogsNotSynced: [.shortLives]
         case .confirmedAcrossGap, .truncationBeforeRelease, .compactionBeforeRelease, .tornFrameReplayed,
             .staleFramesReplayed, .releasedWritesReplayed:
             [.writeAhead]
@@ -123,32 +107,37 @@ extension PlantedBug {
             .decisionAcknowledgedBeforeSync,
             .responseOvertakesAnother, .waiterForgottenAtStop:
             [.broker]
-        case .acknowledgedBeforeReplication, .followerAheadOfSync, .truncatedToHighWatermark, .joinedAtHighWatermark,
-            .joiningReplicasCounted, .recordsTakenBackInEpoch, .epochAdoptedFromFetch, .offsetCountedBeforeComparison,
-            .emptiedDirectoryKept, .uncleanElection, .moveEndsBeforeReplicasAreInSync, .leaderlessPartitionMoved:
+        case .acknowledgedBeforeReplication, .followerAheadOfSync, .truncatedToHighWatermark, .epochAdoptedFromFetch,
+            .emptiedDirectoryKept, .uncleanElection, .moveEndsBeforeReplicasAreInSync:
             [.cluster]
+        case .joinedAtHighWatermark, .joiningReplicasCounted: [.joiningReplicas]
+        case .offsetCountedBeforeComparison: [.divergingReplicas]
+        case .recordsTakenBackInEpoch: [.fullLeaders]
+        case .leaderlessPartitionMoved: [.lostBrokers]
         case .markerWrittenTwice, .lastStableOffsetPastOpenTransaction, .offsetsAppliedBeforeMarker, .epochNotRaised,
             .staleEndTxnAccepted, .abortForgottenAfterRestart:
             [.transactions]
-        case .followerAppendsAfterRevert: [.combined]
-        case .slowMirrorDoesNotProbe: [.slowMirrors]
+        case .followerAppendsAfterRevert: [.refusedCatchUps]
+        case .slowMirrorDoesNotProbe: [.slowSingleMirror]
         case .returningReplicaKeepsLog: [.returningReplicas]
-        case .currentRecordOfKeyNotStored, .fullKeyCacheSkipsRecords, .nextRecordOfKeyIgnoresItsTime,
-            .watermarkIgnoresOffset:
+        case .currentRecordOfKeyNotStored, .nextRecordOfKeyIgnoresItsTime, .watermarkIgnoresOffset:
             [.deferral, .orderedQueues]
+        case .fullKeyCacheSkipsRecords: [.deferral, .fullKeyCaches]
         case .scheduleSpanOutlivesRules, .scheduleTrustsClock: [.deferral]
         case .markersBeforeDecisionIsStored: [.crashPoints]
-        case .sharePositionOutlivesLog, .resetForgetsAddedPartitions: [.combined]
-        case .compactionOvertakesRoll, .mirrorKeepsEligibleReplicas,
-            .shareStartChosenAgain, .shareDeliversAbortedRecords, .acceptAcknowledgedBeforeStored,
-            .acquiredRecordsNotStored, .archivingRecordsNotStored, .failedDeadLetterTakenForWritten:
-            [.combined]
-        case .cutWithoutFreeze, .compactedRangeAppended, .pointerCommittedBelowFence, .restoreWithoutPin,
-            .leaderIgnoresPointer, .recoveryLeavesTransactionsOpen:
+        case .sharePositionOutlivesLog, .resetForgetsAddedPartitions: [.sharePositions]
+        case .compactionOvertakesRoll: [.slowRolls]
+        case .mirrorKeepsEligibleReplicas: [.loweredMinimum]
+        case .shareStartChosenAgain, .shareDeliversAbortedRecords, .acquiredRecordsNotStored,
+            .failedDeadLetterTakenForWritten:
+            [.queues]
+        case .acceptAcknowledgedBeforeStored, .archivingRecordsNotStored: [.interruptedQueues]
+        case .compactedRangeAppended, .restoreWithoutPin, .leaderIgnoresPointer, .recoveryLeavesTransactionsOpen:
             [.backup]
-        case .logStartTakenFromFirstSegment, .shareSkipsRemoteRecords, .laterAbortsNotGathered,
-            .restartForgetsTransactions:
-            [.tiering]
+        case .cutWithoutFreeze: [.delayedCuts]
+        case .pointerCommittedBelowFence: [.stalledUploads]
+        case .logStartTakenFromFirstSegment, .laterAbortsNotGathered, .restartForgetsTransactions: [.tiering]
+        case .shareSkipsRemoteRecords: [.tieredQueues]
         }
     }
 }
