@@ -250,8 +250,7 @@ def fuzzers():
 
 
 def planted_bugs():
-    # Few seeds of the model `combined` find its rarest bugs. From a random seed, a search can take nearly all the time
-    # that it is allowed, so its result would depend on luck. The part `simulations` is the one that tries new seeds.
+    # From a random seed, the length of a search would depend on luck. The part `simulations` tries new seeds.
     for bug in listed_by(f"{SIMULATORS}/PlantedBugs", "list"):
         yield Command(f"planted-{bug}", f"{SIMULATORS}/PlantedBugs", bug, timeout=3600, MARTLET_SEED="1")
 
