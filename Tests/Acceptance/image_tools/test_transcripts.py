@@ -38,6 +38,8 @@ MEMBER_ID = re.compile(r"(?<=martlet-)[0-9a-f-]{36}|(?<= )[\w+/-]{22}(?= +(moder
 TOPIC_ID = re.compile(r"(?<=TopicId: )[\w-]{22}")
 # Kafka prints a topic's settings in the order of a hash table.
 TOPIC_SETTINGS = re.compile(r"(?<=\tConfigs: ).+")
+# The column LEADER-EPOCH. A reset by Kafka's tool stores no epoch, and one by the image's tool does.
+EPOCH_AFTER_RESET = re.compile(r"^(  billing +\S+ +\d +)-(?= +\d+ +\d+ +\d+ )", re.MULTILINE)
 
 
 @pytest.fixture(params=NAMES)
@@ -131,7 +133,8 @@ def replay(transcript, broker, tools, environment):
 
 @pytest.mark.martlet
 def test_the_tools_of_the_image(transcript, broker, tmp_path):
-    assert replay(transcript, broker, link_tools(tmp_path), dict(os.environ)) == transcript
+    expected = EPOCH_AFTER_RESET.sub(r"\g<1>0", transcript)
+    assert replay(transcript, broker, link_tools(tmp_path), dict(os.environ)) == expected
 
 
 @pytest.mark.martlet
