@@ -178,7 +178,8 @@ nightly: test-tools java-packages client-tools console-tools container-tools all
 
 .PHONY: test-module test-swift test-fuzz test-sanitized test-acceptance test-examples fuzz soak damage simulate campaign planted reference conformance
 
-test-module: test-tools ## Build only one module with its tests, and run the quick ones (MODULE=LogStorage)
+# The tests of the commands run the program.
+test-module: test-tools $(if $(filter MartletCommands,$(MODULE)),build-development) ## Build only one module with its tests, and run the quick ones (MODULE=LogStorage)
 	@find Tests -type d -name '$(MODULE)Tests' -path 'Tests/*' | grep -q . || { echo 'MODULE has to name a module with tests, as in MODULE=LogStorage' >&2; exit 1; }
 	MARTLET_TESTED_MODULE=$(MODULE) $(BUILD_DEVELOPMENT) --product martletPackageTests
 	$(TEST_ENVIRONMENT) MARTLET_SEED=$(or $(MARTLET_SEED),1) .build/development/release/$(SWIFT_TESTS)

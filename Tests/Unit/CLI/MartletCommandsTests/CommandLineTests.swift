@@ -1,3 +1,5 @@
+import Foundation
+import MartletTestSupport
 import Testing
 
 @testable import MartletCommands
@@ -7,7 +9,11 @@ struct CommandLineTests {
     @Test func theVersionIsTold() throws {
         let outcome = try Program.run(["--version"])
         #expect(outcome.status == 0)
-        #expect(outcome.output.hasPrefix("martlet \(Version.number)"))
+        // Only the program is linked with this file, which `make` writes.
+        let source = packageFolder.appending(path: "Sources/System/CProgram/commit.c")
+        let written = try? String(contentsOf: source, encoding: .utf8).firstMatch(of: /martlet_version.*"(.+)"/)?.1
+        let version = written.map(String.init) ?? Version.number
+        #expect(outcome.output.hasPrefix("martlet \(version)"))
         #expect(try Program.run(["version"]).output == outcome.output)
         #expect(try Program.run(["-V"]).output == outcome.output)
     }
