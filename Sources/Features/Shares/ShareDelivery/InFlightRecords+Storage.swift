@@ -49,12 +49,13 @@ extension InFlightRecords {
             keys.write(to: &writer, below: nextOffset)
             schedule.write(to: &writer)
         }
+        let longestPauseMs = deferralRules.storesLongPauses ? Int64.max : Int64(Int32.max)
         var previousEnd: Int64 = 0
         value.failures = []
         for range in ranges {
             if range.isAcquired, PlantedBug.acquiredRecordsNotStored.isOn { continue }
             if range.isArchiving, PlantedBug.archivingRecordsNotStored.isOn { continue }
-            range.write(to: &writer, after: previousEnd, now: now)
+            range.write(to: &writer, after: previousEnd, now: now, longestPauseMs: longestPauseMs)
             previousEnd = range.offsets.upperBound
             if let reason = range.failureReason, value.failures.count < Self.maximumStoredFailures {
                 let failure = SharePartitionValue.ShareFailure(firstOffset: range.offsets.lowerBound, reason: reason)
@@ -106,10 +107,12 @@ extension InFlightRange {
     }
 
     /// Locks are not stored: an acquired record is available after a restart, and its present delivery does not count.
-    fileprivate func write(to writer: inout ByteWriter, after previousEnd: Int64, now: MonotonicTime) {
+    fileprivate func write(
+        to writer: inout ByteWriter, after previousEnd: Int64, now: MonotonicTime, longestPauseMs: Int64
+    ) {
         let stateCode: Int64 =
             switch state {
-            case .available(let from): max((from - now).millisecondsRoundedUp, 0)
+            case .available(let from): min(max((from - now).millisecondsRoundedUp, 0), longestPauseMs)
             case .acquired: 0
             case .archiving(let reason): reason.rawValue
             case .blocking: Self.blockingCode

@@ -164,8 +164,7 @@ extension InFlightRecords {
         case .never(let reason): return .archiving(reason)
         case .at(let due):
             let pause = max(WallTime(timestamp: due) - admission.wall, .zero)
-            let isStorable = deferralRules.storesLongPauses || pause.milliseconds <= Int32.max
-            return isStorable ? .available(from: admission.now + pause) : .archiving(.beyondLongestDelay)
+            return .available(from: admission.now + pause)
         }
     }
 

@@ -272,10 +272,10 @@ final class SharePartition: PartitionSubscriber {
     }
 
     private var deferralRules: DeferralRules {
-        guard rules.deferral.needsScan, let topic = environment.topics[hosted.topicID] else { return rules.deferral }
-        var applied = rules.deferral.applied(to: topic.configuration)
-        applied.storesLongPauses = environment.view.image.formatLevel.hasLongSharePauses
-        return applied
+        var deferral = rules.deferral
+        deferral.storesLongPauses = environment.view.image.formatLevel.hasLongSharePauses
+        guard deferral.needsScan, let topic = environment.topics[hosted.topicID] else { return deferral }
+        return deferral.applied(to: topic.configuration)
     }
 
     /// No worker has seen such a record, so without a dead letter nobody else would know why it is gone.
