@@ -46,7 +46,7 @@ public struct RecordBatchHeader: Equatable, Sendable {
     /// Reads the header at the start of `bytes`, which need not hold the records.
     ///
     /// - Throws: `truncated` for fewer than 61 bytes, `unsupportedMagic` and `invalidLength`. Nothing else is checked.
-    @inlinable
+    @inlinable @inline(__always)
     public init(_ bytes: UnsafeRawBufferPointer) throws(RecordBatchError) {
         guard bytes.count >= RecordBatchHeader.size, let base = bytes.baseAddress else { throw .truncated }
         let magic = base.load(fromByteOffset: Position.magic, as: Int8.self)

@@ -102,7 +102,7 @@ package final class ClientSession: ConnectionHandler {
 
     /// Starts measuring what the request uses of its client's quotas.
     func measure(_ head: RequestHead, bytes: Int) {
-        usage.begin(head, bytes: bytes, principal: identity.principal, quotas: quotas)
+        usage.begin(head, bytes: bytes, access: identity.access, quotas: quotas)
     }
 
     /// Returns a number for the request that is served now, one higher than that of the request before.
@@ -265,6 +265,7 @@ package final class ClientSession: ConnectionHandler {
     }
 
     /// Updates the outcome of one batch of a queued produce request.
+    @inline(__always)
     func changeProduce(_ token: AcknowledgementToken, by body: (inout ProducedPartition) -> Void) {
         let isFinished = produces.change(token, by: body)
         if isFinished { sendFinishedResponses() }

@@ -17,7 +17,9 @@ struct ClientUsage {
     var activity = ClientActivity()
 
     /// Begins to measure a request if a quota applies to its client.
-    mutating func begin(_ head: RequestHead, bytes: Int, principal: Principal, quotas: ShardQuotas) {
+    ///
+    /// - Parameter access: has the client's user, who is looked up only if there are quotas.
+    mutating func begin(_ head: RequestHead, bytes: Int, access: Access, quotas: ShardQuotas) {
         activity.began(head, bytes: bytes)
         guard quotas.isEnabled else {
             meter = nil
@@ -25,7 +27,7 @@ struct ClientUsage {
         }
         let clientID = Name(head.clientID)
         if limits?.version != quotas.version || limits?.clientID != clientID {
-            limits = quotas.limits(of: clientID, user: principal.name)
+            limits = quotas.limits(of: clientID, user: access.login.principal.name)
         }
         guard let limits, !limits.areNone else {
             meter = nil

@@ -242,6 +242,7 @@ final class PendingProduce {
     // MARK: Outcomes
 
     /// Updates a partition whose outcome is awaited. Returns true if no other outcome is awaited any more.
+    @inline(__always)
     func change(_ slot: Int, by body: (inout ProducedPartition) -> Void) -> Bool {
         guard slots[slot].outcome.isWaiting else { return false }
         body(&slots[slot].outcome)

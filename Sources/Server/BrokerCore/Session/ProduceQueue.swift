@@ -45,6 +45,7 @@ struct ProduceQueue {
     mutating func append() { count += 1 }
 
     /// Updates a partition whose outcome is awaited. Returns true if its request awaits no other outcome any more.
+    @inline(__always)
     func change(_ token: AcknowledgementToken, by body: (inout ProducedPartition) -> Void) -> Bool {
         guard let pending = request(token.request) else { return false }
         return pending.change(Int(token.slot), by: body)
