@@ -27,7 +27,6 @@ public struct BatchAttributes: RawRepresentable, Equatable, Sendable {
     @inlinable static var transactionalBit: Int16 { 1 << 4 }
     @inlinable static var controlBit: Int16 { 1 << 5 }
     @usableFromInline static let deleteHorizonBit: Int16 = 1 << 6
-    @inlinable static var mixedTimestampsBit: Int16 { 1 << 14 }
 
     /// nil for the numbers 5–7, which name no codec.
     @inlinable public var compression: Compression? { Compression(rawValue: UInt8(rawValue & 7)) }
@@ -55,15 +54,6 @@ public struct BatchAttributes: RawRepresentable, Equatable, Sendable {
     @inlinable public var hasDeleteHorizon: Bool {
         get { rawValue & BatchAttributes.deleteHorizonBit != 0 }
         set { set(BatchAttributes.deleteHorizonBit, newValue) }
-    }
-
-    /// Some records have a timestamp, and some have none. Retention reads only headers, so it could not tell otherwise.
-    ///
-    /// This bit is Martlet's own. Kafka 4.3 leaves the bits from 7 on unused, and its clients ignore them. A base timestamp
-    /// of -1 would not do: compaction overwrites it, and Sarama then reads wrong times for the other records.
-    @inlinable public var hasMixedTimestamps: Bool {
-        get { rawValue & BatchAttributes.mixedTimestampsBit != 0 }
-        set { set(BatchAttributes.mixedTimestampsBit, newValue) }
     }
 
     @inlinable

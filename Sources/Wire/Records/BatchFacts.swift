@@ -10,6 +10,8 @@ public struct BatchFacts: Equatable, Sendable {
     public var stamp: TimestampStamp?
     /// The offset deltas are 0, 1, 2, … or were not looked at.
     public var hasConsecutiveOffsets: Bool
+    /// The records were read, and each has a timestamp.
+    public var hasVerifiedTimestamps: Bool
 
     /// Whether the batch has to be rebuilt for a topic that stores its batches with the codec `target` (nil: as the
     /// producer sent them). Batches of old clients, whose offset deltas do not count 0, 1, 2, … in compressed batches,

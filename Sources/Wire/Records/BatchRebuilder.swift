@@ -38,7 +38,7 @@ public struct BatchRebuilder {
         var header = batch.header
         header.attributes = header.attributes.with(compression)
         if let stamp = facts.stamp {
-            header.attributes = stamp.applied(to: header.attributes)
+            header.attributes.timestampType = stamp.type
             header.maxTimestamp = stamp.maxTimestamp
         }
         target.completeBatch(header)

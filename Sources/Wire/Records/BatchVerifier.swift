@@ -175,13 +175,12 @@ public struct BatchVerifier {
             let time = max(header.maxTimestamp, -1)
             return facts(
                 for: header, timestampType: .createTime, maxTimestamp: time,
-                indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: summary.hasConsecutiveOffsets,
-                lacksTimestamp: summary.lacksTimestamp)
+                indexOfMaxTimestamp: header.lastOffsetDelta, hasConsecutiveOffsets: summary.hasConsecutiveOffsets)
         }
         return facts(
             for: header, timestampType: .createTime, maxTimestamp: summary.maxTimestamp,
             indexOfMaxTimestamp: summary.indexOfMaxTimestamp, hasConsecutiveOffsets: summary.hasConsecutiveOffsets,
-            lacksTimestamp: summary.lacksTimestamp)
+            hasVerifiedTimestamps: !summary.lacksTimestamp)
     }
 
     /// The facts of a batch whose records are not read, as the rules say: only its header is checked.
@@ -202,15 +201,12 @@ public struct BatchVerifier {
     /// The facts of an accepted batch. They have a stamp if its header has to be given another timestamp or type.
     private func facts(
         for header: RecordBatchHeader, timestampType: TimestampType, maxTimestamp: Int64, indexOfMaxTimestamp: Int32,
-        hasConsecutiveOffsets: Bool, lacksTimestamp: Bool = false
+        hasConsecutiveOffsets: Bool, hasVerifiedTimestamps: Bool = false
     ) -> BatchFacts {
-        let isMixed = lacksTimestamp && maxTimestamp >= 0
-        let isHeaderCorrect =
-            header.attributes.timestampType == timestampType && header.maxTimestamp == maxTimestamp && !isMixed
+        let isHeaderCorrect = header.attributes.timestampType == timestampType && header.maxTimestamp == maxTimestamp
         return BatchFacts(
             header: header, maxTimestamp: maxTimestamp, indexOfMaxTimestamp: indexOfMaxTimestamp,
-            stamp: isHeaderCorrect
-                ? nil : TimestampStamp(type: timestampType, maxTimestamp: maxTimestamp, isMixed: isMixed),
-            hasConsecutiveOffsets: hasConsecutiveOffsets)
+            stamp: isHeaderCorrect ? nil : TimestampStamp(type: timestampType, maxTimestamp: maxTimestamp),
+            hasConsecutiveOffsets: hasConsecutiveOffsets, hasVerifiedTimestamps: hasVerifiedTimestamps)
     }
 }

@@ -23,7 +23,8 @@ public struct MutableRecordBatchView {
     public func apply(_ stamp: TimestampStamp) {
         let raw = UnsafeRawBufferPointer(bytes).loadUnaligned(
             fromByteOffset: RecordBatchHeader.Position.attributes, as: Int16.self)
-        let attributes = stamp.applied(to: BatchAttributes(rawValue: Int16(bigEndian: raw)))
+        var attributes = BatchAttributes(rawValue: Int16(bigEndian: raw))
+        attributes.timestampType = stamp.type
         bytes.storeBigEndian(attributes.rawValue, at: RecordBatchHeader.Position.attributes)
         bytes.storeBigEndian(stamp.maxTimestamp, at: RecordBatchHeader.Position.maxTimestamp)
         updateChecksum()
@@ -42,22 +43,11 @@ public struct TimestampStamp: Equatable, Sendable {
     public var type: TimestampType
     /// Milliseconds since 1970.
     public var maxTimestamp: Int64
-    /// Whether `BatchAttributes.hasMixedTimestamps` has to be set.
-    public var isMixed: Bool
 
     @inlinable
-    public init(type: TimestampType, maxTimestamp: Int64, isMixed: Bool = false) {
+    public init(type: TimestampType, maxTimestamp: Int64) {
         self.type = type
         self.maxTimestamp = maxTimestamp
-        self.isMixed = isMixed
-    }
-
-    @inlinable
-    func applied(to original: BatchAttributes) -> BatchAttributes {
-        var attributes = original
-        attributes.timestampType = type
-        if isMixed { attributes.hasMixedTimestamps = true }
-        return attributes
     }
 }
 

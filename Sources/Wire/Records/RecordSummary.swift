@@ -53,6 +53,7 @@ public struct RecordSummary: Equatable, Sendable {
         maxTimestamp = latest
         indexOfMaxTimestamp = indexOfLatest
         minTimestamp = earliest
+        // `earliest` leaves out only -1, because Kafka checks the age of other negative timestamps.
         lacksTimestamp = isAnyMissing || earliest < 0
         recordsWithoutKey = keyless
         hasConsecutiveOffsets = isConsecutive

@@ -4,6 +4,8 @@
 public struct StorableBatch {
     public let bytes: UnsafeMutableRawBufferPointer
     @usableFromInline var current: RecordBatchHeader
+    /// The records were read, and each has a timestamp.
+    public let hasVerifiedTimestamps: Bool
 
     @inlinable public var header: RecordBatchHeader { current }
 
@@ -15,15 +17,18 @@ public struct StorableBatch {
         current = try RecordBatchHeader(UnsafeRawBufferPointer(bytes))
         guard current.totalSize == bytes.count else { throw .truncated }
         self.bytes = bytes
+        hasVerifiedTimestamps = false
     }
 
     /// The batch at the start of a field that was verified, with the timestamps that it is to have.
     ///
     /// - Parameter facts: what `BatchVerifier` found in this field.
+    @inlinable @inline(__always)
     public init(_ field: UnsafeMutableRawBufferPointer, _ facts: BatchFacts) {
         precondition(facts.header.totalSize <= field.count, "the facts of another batch")
         bytes = UnsafeMutableRawBufferPointer(start: field.baseAddress, count: facts.header.totalSize)
         current = facts.header
+        hasVerifiedTimestamps = facts.hasVerifiedTimestamps
         if let stamp = facts.stamp { apply(stamp) }
     }
 
@@ -39,7 +44,8 @@ public struct StorableBatch {
         bytes.storeBigEndian(partitionLeaderEpoch, at: RecordBatchHeader.Position.partitionLeaderEpoch)
     }
 
-    private mutating func apply(_ stamp: TimestampStamp) {
+    @usableFromInline
+    mutating func apply(_ stamp: TimestampStamp) {
         do throws(RecordBatchError) {
             try MutableRecordBatchView(bytes).apply(stamp)
             current = try RecordBatchHeader(UnsafeRawBufferPointer(bytes))

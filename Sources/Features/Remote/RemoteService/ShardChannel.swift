@@ -55,7 +55,7 @@ extension ShardChannel: MetadataChannel {
 extension ShardChannel: LeaderLogs {
     func read(
         _ partition: LedPartition, offsets: Range<Int64>, maximumBytes: Int,
-        completion: @escaping RemoteCompletion<[UInt8]>
+        completion: @escaping RemoteCompletion<BackupBatches>
     ) {
         withLeader(of: partition, completion: completion) { hosted, reply in
             hosted.backup.read(offsets, maximumBytes: maximumBytes) { reply($0.mapError { .other($0.reason) }) }

@@ -27,29 +27,60 @@ public struct CompactionNeed: Sendable, Equatable {
     public var isDue: Bool { dirtyBytes > 0 && (isOverdue || dirtyRatio > leastRatio) }
 }
 
+/// Which segments of a log may be compacted now.
+private struct CompactionLimits: Sendable {
+    let firstDirtyOffset: Int64
+    let endOffset: Int64
+    /// `min.compaction.lag.ms` protects the dirty records from this time on; nil if there is no such lag.
+    let endTimestamp: Int64?
+
+    /// Confirms the `retentionTimestamp` of the dirty segments, up to the first one that the lag protects.
+    func confirmTimes(of set: inout SegmentSet, _ mode: ReadMode) throws(ReadFailure) {
+        guard let endTimestamp else { return }
+        let location = set.location
+        for index in set.segments.indices.dropLast() where set.segments[index].nextOffset > firstDirtyOffset {
+            guard try set.segments[index].isOlder(than: endTimestamp, location, mode) else { return }
+        }
+    }
+
+    func cleanableSegments(of set: SegmentSet) -> ArraySlice<Segment> {
+        set.segments.dropLast().prefix(while: isCleanable)
+    }
+
+    private func isCleanable(_ segment: Segment) -> Bool {
+        let isSealed = segment.isSealed || PlantedBug.compactionOvertakesRoll.isOn
+        let isComplete = isSealed && !segment.needsSealing && !segment.isDirty
+        guard isComplete, segment.nextOffset <= endOffset, segment.damage.isEmpty else { return false }
+        guard let endTimestamp, segment.nextOffset > firstDirtyOffset else { return true }
+        return segment.retentionTimestamp < endTimestamp
+    }
+}
+
 extension Log {
     /// Computes what there is to compact: whole sealed segments that are synced and released, lie below the last stable
     /// offset, and have no records newer than `min.compaction.lag.ms` allows.
     ///
     /// - Parameter lastStableOffset: every transaction below it is decided. A lower one keeps records as they are for a backup.
     public func compactionNeed(lastStableOffset: Int64, now: WallTime) -> LogQueryResult<CompactionNeed> {
-        var need = CompactionNeed(
+        let limits = compactionLimits(lastStableOffset: lastStableOffset, now: now)
+        let nothing = CompactionNeed(
             firstDirtyOffset: firstDirtyOffset, upTo: localStartOffset,
             leastRatio: configuration.minCleanableDirtyRatio)
-        for segment in cleanableSegments(lastStableOffset: lastStableOffset, now: now) {
-            need.upTo = segment.nextOffset
-            if segment.nextOffset <= need.firstDirtyOffset {
-                need.cleanBytes += segment.size
-            } else {
-                need.dirtyBytes += segment.size
-            }
-        }
-        guard need.dirtyBytes > 0, !need.isDue, configuration.maxCompactionLagMs < .max else { return .ready(need) }
-        let (oldest, overflow) = now.timestamp.subtractingReportingOverflow(configuration.maxCompactionLagMs)
-        if overflow { return .ready(need) }
-        let found = need
+        let maxLagMs = configuration.maxCompactionLagMs
         return beginQuery { (segments, mode) throws(ReadFailure) in
-            var need = found
+            try limits.confirmTimes(of: &segments, mode)
+            var need = nothing
+            for segment in limits.cleanableSegments(of: segments) {
+                need.upTo = segment.nextOffset
+                if segment.nextOffset <= need.firstDirtyOffset {
+                    need.cleanBytes += segment.size
+                } else {
+                    need.dirtyBytes += segment.size
+                }
+            }
+            guard need.dirtyBytes > 0, !need.isDue, maxLagMs < .max else { return need }
+            let (oldest, overflow) = now.timestamp.subtractingReportingOverflow(maxLagMs)
+            if overflow { return need }
             let first = try segments.earliestTimestamp(from: need.firstDirtyOffset, mode)
             need.isOverdue = first.map { $0 < oldest } ?? false
             return need
@@ -61,19 +92,13 @@ extension Log {
         cleanedOffset >= localStartOffset && cleanedOffset <= logEndOffset ? cleanedOffset : localStartOffset
     }
 
-    private func cleanableSegments(lastStableOffset: Int64, now: WallTime) -> ArraySlice<Segment> {
+    private func compactionLimits(lastStableOffset: Int64, now: WallTime) -> CompactionLimits {
         let unreleased = PlantedBug.compactionBeforeRelease.isOn ? nil : syncState.writeAhead.unreleased
-        let bound = min(lastStableOffset, syncedOffset, unreleased?.lowerBound ?? .max)
-        let (newest, overflow) = now.timestamp.subtractingReportingOverflow(configuration.minCompactionLagMs)
-        let firstDirty = firstDirtyOffset
-        let end = segments.segments.dropLast().firstIndex { segment in
-            let isSealed = segment.isSealed || PlantedBug.compactionOvertakesRoll.isOn
-            let isComplete = isSealed && !segment.needsSealing && !segment.isDirty
-            if !isComplete || segment.nextOffset > bound || !segment.damage.isEmpty { return true }
-            return configuration.minCompactionLagMs > 0 && segment.nextOffset > firstDirty
-                && (overflow || segment.retentionTimestamp > newest)
-        }
-        return segments.segments[..<(end ?? segments.segments.count - 1)]
+        let lagMs = configuration.minCompactionLagMs
+        return CompactionLimits(
+            firstDirtyOffset: firstDirtyOffset,
+            endOffset: min(lastStableOffset, syncedOffset, unreleased?.lowerBound ?? .max),
+            endTimestamp: lagMs > 0 ? max(now.timestamp, 0) - lagMs + 1 : nil)
     }
 
     /// Begins a compaction of what `compactionNeed` counts. Until `endCompaction` no segment is deleted. nil if there
@@ -84,7 +109,7 @@ extension Log {
         else {
             return nil
         }
-        let cleanable = cleanableSegments(lastStableOffset: lastStableOffset, now: now)
+        let cleanable = compactionLimits(lastStableOffset: lastStableOffset, now: now).cleanableSegments(of: segments)
         guard let last = cleanable.last, last.nextOffset > firstDirtyOffset else { return nil }
         isCompacting = true
         return Compaction(

@@ -41,8 +41,7 @@ extension Log {
         var placed = batch
         if origin != .replication { placed.assign(baseOffset: baseOffset, partitionLeaderEpoch: leaderEpoch.rawValue) }
         prepareStaging(for: placed.header, now: now)
-        stage(placed, marker: marker)
-        segments.active.lastModified = now.timestamp
+        stage(placed, marker: marker, now: now)
         return .appended(
             AppendedBatch(
                 baseOffset: baseOffset, lastOffset: placed.header.lastOffset, maxTimestamp: placed.header.maxTimestamp))
@@ -83,11 +82,11 @@ extension Log {
     }
 
     @inline(__always)
-    private func stage(_ batch: StorableBatch, marker: EndTransactionMarker?) {
+    private func stage(_ batch: StorableBatch, marker: EndTransactionMarker?, now: WallTime) {
         let header = batch.header
         precondition(header.baseOffset >= logEndOffset, "a batch does not overlap the one before")
         let group = staged.count - 1
-        segments.active.add(header, at: segments.active.size, indexInterval: configuration.indexIntervalBytes)
+        segments.active.stage(batch, indexInterval: configuration.indexIntervalBytes, now: now)
         if header.baseOffset > logEndOffset { staged[group].hasGap = true }
         logEndOffset = header.nextOffset
         if epochs.assign(LeaderEpoch(header.partitionLeaderEpoch), startOffset: header.baseOffset) {

@@ -1,5 +1,6 @@
 import MartletClocks
 import MartletFiles
+import MartletRecords
 
 /// What a backup reads of a log in one step.
 public enum BackupReadOutcome: Sendable {
@@ -9,6 +10,30 @@ public enum BackupReadOutcome: Sendable {
     case deleted
     /// The first offset is lost to damage on the disk, as are the others of this range.
     case corrupt(Range<Int64>)
+}
+
+/// Whole batches that were read for an upload.
+public struct BackupBatches: Sendable {
+    public let bytes: [UInt8]
+    /// Whether one of their records has no timestamp.
+    public let lacksTimestamps: Bool
+
+    /// It may decompress the batches, so it is for a worker thread.
+    ///
+    /// - Parameter hasVerifiedTimestamps: the result of `Log.hasVerifiedTimestamps`, which saves that work.
+    public init(_ bytes: [UInt8], hasVerifiedTimestamps: Bool) {
+        self.bytes = bytes
+        lacksTimestamps = !hasVerifiedTimestamps && bytes.withUnsafeBytes(Self.lacksTimestamps)
+    }
+
+    private static func lacksTimestamps(in memory: UnsafeRawBufferPointer) -> Bool {
+        let scratch = CodecScratch()
+        var batches = RecordBatches(memory)
+        while let batch = try? batches.next() {
+            if batch.lacksTimestamp(using: scratch) { return true }
+        }
+        return false
+    }
 }
 
 extension Log {

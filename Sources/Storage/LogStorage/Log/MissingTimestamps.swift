@@ -8,6 +8,9 @@ import MartletRecords
 //
 // 1. A segment gets one record with a timestamp, and from then on only records without.
 // 2. `retention.ms` later, the segment expires with the records of the last second.
+//
+// Neither an index nor a batch's header shows such a record. So a segment may have one until its records have been read,
+// either by the verification of a produce or by `findMissingTimestamps`.
 
 /// Selects the records of a time or later.
 public struct TimestampBound: Sendable, Equatable {
@@ -23,14 +26,31 @@ public struct TimestampBound: Sendable, Equatable {
 }
 
 extension RecordBatchHeader {
-    /// Whether a record of the batch has no timestamp, as far as the header shows it.
-    public var lacksTimestamp: Bool {
-        guard min(baseTimestamp, maxTimestamp) < 0 || attributes.hasMixedTimestamps else { return false }
-        return recordCount > 0 && attributes.timestampType == .createTime
+    /// Whether the header alone shows that each record has a timestamp.
+    var hasAllTimestamps: Bool {
+        if recordCount == 0 { return true }
+        return maxTimestamp >= 0 && (recordCount == 1 || attributes.timestampType == .logAppendTime)
+    }
+}
+
+extension RecordBatchView {
+    /// Whether a record has no timestamp, or cannot be read. It may decompress the batch.
+    public func lacksTimestamp(using scratch: CodecScratch) -> Bool {
+        if header.hasAllTimestamps { return false }
+        guard header.maxTimestamp >= 0, let records = decompressedRecords(using: scratch) else { return true }
+        let summary = try? RecordSummary(of: records, count: header.recordCount, baseTimestamp: header.baseTimestamp)
+        return summary?.lacksTimestamp ?? true
     }
 }
 
 extension Log {
+    /// Whether each record of the range is known to have a timestamp. It reads nothing.
+    public func hasVerifiedTimestamps(in offsets: Range<Int64>) -> Bool {
+        let later = segments.segments[segments.index(containing: offsets.lowerBound)...]
+        let overlapping = later.prefix { $0.baseOffset < offsets.upperBound }
+        return overlapping.allSatisfy { $0.hasVerifiedTimestamps(below: offsets.upperBound) }
+    }
+
     /// Like `offset(forTimestamp:)`, but it also stops at records without a timestamp that may have been written at
     /// `timestamp` or later. The result then has the timestamp -1.
     public func firstOffset(notOlderThan timestamp: Int64) -> LogQueryResult<TimestampedOffset?> {
@@ -53,7 +73,7 @@ extension SegmentSet {
         for index in index(containing: offsets.lowerBound)..<segments.count {
             guard segments[index].baseOffset < offsets.upperBound else { break }
             guard segments[index].lastModified >= time else { continue }
-            try segments[index].findMissingTimestamps(location, mode)
+            try segments[index].findMissingTimestamps(below: offsets.upperBound, location, mode)
             if let first = segments[index].firstOffsetWithoutTimestamp, first < offsets.upperBound {
                 return max(first, offsets.lowerBound)
             }
@@ -63,23 +83,45 @@ extension SegmentSet {
 }
 
 extension Segment {
-    mutating func trackMissingTimestamp(at offset: Int64) {
-        firstOffsetWithoutTimestamp = min(firstOffsetWithoutTimestamp ?? offset, offset)
+    /// Whether each record below `end` is known to have a timestamp.
+    func hasVerifiedTimestamps(below end: Int64) -> Bool { verifiedTimestampsEnd >= min(end, nextOffset) }
+
+    /// Whether `retentionTimestamp` is before `limit`. It reads the records only if the result depends on them.
+    mutating func isOlder(than limit: Int64, _ location: LogLocation, _ mode: ReadMode) throws(ReadFailure) -> Bool {
+        if maxTimestamp < limit, lastModified >= limit { try findMissingTimestamps(below: nextOffset, location, mode) }
+        return retentionTimestamp < limit
     }
 
-    /// Reads the headers of the batches, once after each opening of the segment. No index shows a missing timestamp.
-    mutating func findMissingTimestamps(_ location: LogLocation, _ mode: ReadMode) throws(ReadFailure) {
-        if areMissingTimestampsKnown { return }
+    /// Reads the written records from `verifiedTimestampsEnd` on, until one has no timestamp.
+    fileprivate mutating func findMissingTimestamps(
+        below end: Int64, _ location: LogLocation, _ mode: ReadMode
+    ) throws(ReadFailure) {
+        if hasVerifiedTimestamps(below: end) || firstOffsetWithoutTimestamp != nil { return }
         if mode == .cached { throw .needsDisk }
         try repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
-            var walker = BatchWalker(
-                try segment.openLog(location), mode, from: 0, to: segment.writtenSize,
-                expectedOffset: segment.baseOffset,
-                offsetLimit: segment.offsetLimit, skipping: segment.damage)
-            while let header = try walker.next() {
-                if header.lacksTimestamp { return segment.trackMissingTimestamp(at: header.baseOffset) }
-            }
+            try segment.verifyTimestamps(below: end, location, mode)
         }
-        areMissingTimestampsKnown = true
+        // Compaction or damage may have left offsets without records at the end.
+        if firstOffsetWithoutTimestamp == nil, writtenSize == size {
+            verifiedTimestampsEnd = max(verifiedTimestampsEnd, min(end, nextOffset))
+        }
+    }
+
+    private mutating func verifyTimestamps(
+        below end: Int64, _ location: LogLocation, _ mode: ReadMode
+    ) throws(ReadFailure) {
+        guard var walker = try walker(from: verifiedTimestampsEnd, location, mode) else { return }
+        let file = try openLog(location)
+        let scratch = CodecScratch()
+        while let header = try walker.next(), header.baseOffset < end {
+            let lacksTimestamp = try withBatch(header, at: walker.batchPosition, of: file, mode) {
+                $0.lacksTimestamp(using: scratch)
+            }
+            if lacksTimestamp {
+                firstOffsetWithoutTimestamp = header.baseOffset
+                return
+            }
+            verifiedTimestampsEnd = max(verifiedTimestampsEnd, header.nextOffset)
+        }
     }
 }

@@ -75,9 +75,10 @@ struct RetentionCheck {
         if isDiskFull { return segment.nextOffset <= tier.offsets.upperBound }
         guard segment.nextOffset <= tier.durableEnd else { return false }
         if isRestOfCompactedPart(segment) { return true }
+        // The records stay in the bucket, so it does no harm to overlook some without a timestamp.
+        let newest = segment.maxTimestamp >= 0 ? segment.maxTimestamp : segment.lastModified
         // One record from the future would keep all later segments on the disk.
-        let timestamp =
-            segment.retentionTimestamp > now.timestamp ? segment.createdAt.timestamp : segment.retentionTimestamp
+        let timestamp = newest > now.timestamp ? segment.createdAt.timestamp : newest
         return isOlder(timestamp, than: limits.ms) || isSurplus(segment, limit: limits.bytes)
     }
 

@@ -133,11 +133,8 @@ extension Segment {
         atOrAfter timestamp: Int64, from start: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> TimestampedOffset? {
         let from = max(start, try lowestOffset(atOrAfter: timestamp, location, mode))
-        guard let first = try locate(from, location, mode) else { return nil }
+        guard var walker = try walker(from: from, location, mode) else { return nil }
         let file = try openLog(location)
-        var walker = BatchWalker(
-            file, mode, from: first.position, to: writtenSize, expectedOffset: first.header.baseOffset,
-            offsetLimit: offsetLimit, skipping: damage)
         while let header = try walker.next() {
             guard header.maxTimestamp >= timestamp, header.lastOffset >= start, header.recordCount > 0 else { continue }
             let found = try withBatch(header, at: walker.batchPosition, of: file, mode) {
@@ -174,11 +171,8 @@ extension Segment {
     private mutating func firstKnownRecord(
         from offset: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> DataRecord? {
-        guard let first = try locate(offset, location, mode) else { return nil }
+        guard var walker = try walker(from: offset, location, mode) else { return nil }
         let file = try openLog(location)
-        var walker = BatchWalker(
-            file, mode, from: first.position, to: writtenSize, expectedOffset: first.header.baseOffset,
-            offsetLimit: offsetLimit, skipping: damage)
         while let header = try walker.next() {
             guard header.lastOffset >= offset, header.recordCount > 0, !header.attributes.isControl else { continue }
             if let known = header.timestamp(ofFirstFrom: offset) { return (known, header) }
@@ -195,16 +189,13 @@ extension Segment {
     private mutating func maxKnownTimestamp(
         from start: Int64, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) -> Int64 {
-        guard let first = try locate(start, location, mode) else { return -1 }
+        guard var walker = try walker(from: start, location, mode) else { return -1 }
         if let newest = try locate(maxTimestampOffset, location, mode)?.header, newest.baseOffset >= start,
             newest.maxTimestamp == maxTimestamp
         {
             return maxTimestamp
         }
         let file = try openLog(location)
-        var walker = BatchWalker(
-            file, mode, from: first.position, to: writtenSize, expectedOffset: first.header.baseOffset,
-            offsetLimit: offsetLimit, skipping: damage)
         var largest: Int64 = -1
         while let header = try walker.next() {
             guard header.maxTimestamp > largest, header.lastOffset >= start else { continue }
@@ -220,7 +211,17 @@ extension Segment {
         return largest
     }
 
-    private func withBatch<Value>(
+    /// Walks over the written batches from the one that has `offset` on; nil if there are none.
+    mutating func walker(from offset: Int64, _ location: LogLocation, _ mode: ReadMode) throws(ReadFailure)
+        -> BatchWalker?
+    {
+        guard let first = try locate(offset, location, mode) else { return nil }
+        return BatchWalker(
+            try openLog(location), mode, from: first.position, to: writtenSize, expectedOffset: first.header.baseOffset,
+            offsetLimit: offsetLimit, skipping: damage)
+    }
+
+    func withBatch<Value>(
         _ header: RecordBatchHeader, at position: Int64, of file: any File, _ mode: ReadMode,
         _ body: (RecordBatchView) -> Value
     ) throws(ReadFailure) -> Value {
@@ -238,10 +239,7 @@ extension SegmentSet {
     mutating func confirmTimes(before limit: Int64, _ mode: ReadMode) throws(ReadFailure) {
         for index in segments.indices {
             if segments[index].isSealed { try segments[index].confirmNewestTime(location, mode) }
-            if segments[index].maxTimestamp < limit, segments[index].lastModified >= limit {
-                try segments[index].findMissingTimestamps(location, mode)
-            }
-            if segments[index].retentionTimestamp >= limit { return }
+            guard try segments[index].isOlder(than: limit, location, mode) else { return }
         }
     }
 }
@@ -293,6 +291,12 @@ extension RecordBatchView {
     /// The most bytes that an accepted batch can unpack to.
     private static let unpackedLimit = 256 << 20
 
+    /// nil if the records are corrupt. They are valid until `scratch` is used again.
+    func decompressedRecords(using scratch: CodecScratch) -> UnsafeRawBufferPointer? {
+        guard let compression = header.attributes.compression else { return nil }
+        return try? scratch.decompress(storedRecords, compression, limit: RecordBatchView.unpackedLimit)
+    }
+
     func first(atOrAfter timestamp: Int64, from start: Int64) -> TimestampedOffset? {
         if header.attributes.timestampType == .logAppendTime {
             return TimestampedOffset(
@@ -330,12 +334,8 @@ extension RecordBatchView {
 
     /// Calls `body` with the timestamp and offset of each record from `start` on until it returns false.
     private func visit(from start: Int64, _ body: (_ timestamp: Int64, _ offset: Int64) -> Bool) {
-        guard let compression = header.attributes.compression else { return }
         let scratch = CodecScratch()
-        guard
-            let bytes = try? scratch.decompress(
-                storedRecords, compression, limit: RecordBatchView.unpackedLimit)
-        else { return }
+        guard let bytes = decompressedRecords(using: scratch) else { return }
         var records = RecordIterator(bytes, count: header.recordCount)
         while let record = try? records.next() {
             let offset = header.offset(of: record)

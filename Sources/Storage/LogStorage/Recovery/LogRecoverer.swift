@@ -227,7 +227,6 @@ extension LogRecoverer {
             segment.size = status.size
             segment.createdAt = WallTime(timestamp: status.modified)
             segment.lastModified = status.modified
-            segment.areMissingTimestampsKnown = segment.isEmpty
         }
         segment.writtenSize = segment.size
         segment.allocatedSize = segment.size

@@ -31,8 +31,8 @@ struct Segment: Sendable {
     var isNewestTimeConfirmed = true
     /// The base offset of the first batch that is known to lack a timestamp.
     var firstOffsetWithoutTimestamp: Int64?
-    /// False while the batches from before the segment was opened have not been searched for missing timestamps.
-    var areMissingTimestampsKnown = true
+    /// Each record below this offset is known to have a timestamp.
+    var verifiedTimestampsEnd: Int64
     var bytesSinceIndexEntry = 0
 
     var offsetIndex = OffsetIndex()
@@ -67,6 +67,7 @@ struct Segment: Sendable {
     init(baseOffset: Int64, createdAt: WallTime) {
         self.baseOffset = baseOffset
         nextOffset = baseOffset
+        verifiedTimestampsEnd = baseOffset
         self.createdAt = createdAt
         lastModified = createdAt.timestamp
     }
@@ -91,7 +92,7 @@ struct Segment: Sendable {
     /// The time by which retention judges the segment: that of its newest batch. A batch without a timestamp counts as
     /// written at `lastModified`. Until the segment has been searched, it may have such a batch.
     var retentionTimestamp: Int64 {
-        let hasAllTimestamps = maxTimestamp >= 0 && areMissingTimestampsKnown && firstOffsetWithoutTimestamp == nil
+        let hasAllTimestamps = maxTimestamp >= 0 && hasVerifiedTimestamps(below: nextOffset)
         return hasAllTimestamps ? maxTimestamp : max(maxTimestamp, lastModified)
     }
 
@@ -101,11 +102,19 @@ struct Segment: Sendable {
 // MARK: - Taking in batches
 
 extension Segment {
+    /// Adds a batch that is about to be written.
+    @inline(__always)
+    mutating func stage(_ batch: StorableBatch, indexInterval: Int, now: WallTime) {
+        let hasAllTimestamps = batch.hasVerifiedTimestamps || batch.header.hasAllTimestamps
+        if hasAllTimestamps, verifiedTimestampsEnd == nextOffset { verifiedTimestampsEnd = batch.header.nextOffset }
+        lastModified = now.timestamp
+        add(batch.header, at: size, indexInterval: indexInterval)
+    }
+
     /// Adds a batch that begins at `position`, which is the end of all batches before it.
     mutating func add(_ header: RecordBatchHeader, at position: Int64, indexInterval: Int) {
         // A batch emptied by compaction still has the timestamp of its removed records in its header.
         if header.recordCount > 0 { trackTimestamp(header.maxTimestamp, at: header.lastOffset) }
-        if header.lacksTimestamp { trackMissingTimestamp(at: header.baseOffset) }
         if bytesSinceIndexEntry > indexInterval, let relativeOffset = relative(header.lastOffset),
             let position = UInt32(exactly: position)
         {
@@ -155,6 +164,7 @@ extension Segment {
 
     mutating func revert(to tail: Tail) {
         nextOffset = tail.nextOffset
+        verifiedTimestampsEnd = min(verifiedTimestampsEnd, nextOffset)
         size = tail.size
         firstTimestamp = tail.firstTimestamp
         maxTimestamp = tail.maxTimestamp

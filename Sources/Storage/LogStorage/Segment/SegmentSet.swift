@@ -38,8 +38,9 @@ struct SegmentSet: Sendable {
             guard let index = index(of: learnt.baseOffset) else { continue }
             segments[index].verified.formUnion(learnt.verified)
             segments[index].firstTimestamp = segments[index].firstTimestamp ?? learnt.firstTimestamp
-            if let offset = learnt.firstOffsetWithoutTimestamp { segments[index].trackMissingTimestamp(at: offset) }
-            if learnt.areMissingTimestampsKnown { segments[index].areMissingTimestampsKnown = true }
+            if let offset = learnt.firstOffsetWithoutTimestamp { segments[index].firstOffsetWithoutTimestamp = offset }
+            segments[index].verifiedTimestampsEnd = max(
+                segments[index].verifiedTimestampsEnd, learnt.verifiedTimestampsEnd)
             for range in learnt.damage where !segments[index].damage.contains(range) {
                 segments[index].damage.append(range)
             }

@@ -68,9 +68,10 @@ extension RecordBatches {
     /// The first record from `start` on that is within the bound; nil if there is none. With `usesWriteTimes`, the batches
     /// count as recently written.
     public consuming func firstRecord(within bound: TimestampBound, from start: Int64) -> TimestampedOffset? {
+        let scratch = CodecScratch()
         while let batch = try? next() {
             guard batch.hasRecords(from: start) else { continue }
-            let earliest = bound.usesWriteTimes && batch.header.lacksTimestamp ? Int64.min : bound.timestamp
+            let earliest = bound.usesWriteTimes && batch.lacksTimestamp(using: scratch) ? Int64.min : bound.timestamp
             guard batch.header.maxTimestamp >= earliest else { continue }
             if let found = batch.first(atOrAfter: earliest, from: start) { return found }
         }

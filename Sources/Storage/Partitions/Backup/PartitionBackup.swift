@@ -32,14 +32,19 @@ public struct PartitionBackup {
     ///
     /// - Parameter maximumBytes: the most that is returned, unless the first batch alone is larger.
     public func read(
-        _ offsets: Range<Int64>, maximumBytes: Int, completion: @escaping (Result<[UInt8], ReadFailure>) -> Void
+        _ offsets: Range<Int64>, maximumBytes: Int, completion: @escaping (Result<BackupBatches, ReadFailure>) -> Void
     ) {
         resources.disk.descriptors.touch(log)
         hosted.runQuery(log.readForBackup(offsets, maximumBytes: maximumBytes)) { result in
             switch result {
             case .success(.batches(let reads)):
                 let expectedOffset = log.isCompacted ? nil : offsets.lowerBound
-                resources.runOnPool({ Self.load(reads, withoutGapFrom: expectedOffset) }, completion: completion)
+                let isVerified = log.hasVerifiedTimestamps(in: offsets)
+                let job: @Sendable () -> Result<BackupBatches, ReadFailure> = {
+                    let loaded = Self.load(reads, withoutGapFrom: expectedOffset)
+                    return loaded.map { BackupBatches($0, hasVerifiedTimestamps: isVerified) }
+                }
+                resources.runOnPool(job, completion: completion)
             case .success(.deleted):
                 completion(.failure(ReadFailure(reason: "its records were deleted before their upload")))
             case .success(.corrupt(let lost)):

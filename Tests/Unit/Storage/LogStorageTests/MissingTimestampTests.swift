@@ -62,7 +62,9 @@ struct MissingTimestampTests {
     }
 
     /// Verifies and appends one batch of tombstones, as for a produce.
-    private func produce(_ timestamps: [Int64], compression: Compression = .none) throws {
+    private func produce(_ timestamps: [Int64], compression: Compression = .none, verifiesCompressed: Bool = true)
+        throws
+    {
         var options = BatchBuilder.Options()
         options.compression = compression
         var builder = BatchBuilder(options)
@@ -72,11 +74,15 @@ struct MissingTimestampTests {
         var bytes = builder.finish().all.bytes
         let rules = VerificationRules(
             maximumBatchSize: 1 << 20, timestampType: .createTime, timestampBeforeMaxMs: .max,
-            timestampAfterMaxMs: .max, requiresKeys: false, verifiesCompressed: true, maximumDecompressedSize: 1 << 20)
+            timestampAfterMaxMs: .max, requiresKeys: false, verifiesCompressed: verifiesCompressed,
+            maximumDecompressedSize: 1 << 20)
         let verifier = BatchVerifier(rules: rules, produceVersion: 9, now: harness.now, scratch: CodecScratch())
         let facts = try bytes.withUnsafeBytes { try verifier.verify($0) }
-        bytes.withUnsafeMutableBytes { _ = StorableBatch($0, facts) }
-        try harness.append(bytes)
+        bytes.withUnsafeMutableBytes { memory in
+            #expect(harness.log.append(StorableBatch(memory, facts), leaderEpoch: 0, now: harness.now).error == nil)
+            #expect(harness.log.writeStaged(now: harness.now) == nil)
+        }
+        try harness.log.syncDue(now: harness.now)
     }
 
     @Test(arguments: Compression.allCases, [false, true])
@@ -85,6 +91,34 @@ struct MissingTimestampTests {
         if reopens { try harness.reopen() }
         #expect(try harness.records().map(\.timestamp) == [5, -1, 6])
         #expect(!expires(at: harness.now))
+    }
+
+    /// The batches of a follower and of a mirror are not verified either.
+    @Test func theRecordsOfAnUnverifiedBatchAreRead() throws {
+        try produce([3, 4], compression: .zstd, verifiesCompressed: false)
+        #expect(harness.settle(harness.log.firstOffset(notOlderThan: 9)) == nil)
+        try produce([5, -1], compression: .zstd, verifiesCompressed: false)
+        try produce([6, 7])
+        #expect(!expires(at: harness.now))
+        #expect(harness.settle(harness.log.firstOffset(notOlderThan: 9))?.offset == 2)
+        #expect(BackupBatches(try harness.bytes(from: 0), hasVerifiedTimestamps: false).lacksTimestamps)
+        #expect(!BackupBatches(try harness.bytes(from: 4), hasVerifiedTimestamps: false).lacksTimestamps)
+    }
+
+    @Test func verifiedRecordsAreNotReadAgain() throws {
+        try produce([3, 4], compression: .zstd)
+        try produce([5, 6], compression: .zstd, verifiesCompressed: false)
+        #expect(harness.log.hasVerifiedTimestamps(in: 0..<2))
+        #expect(!harness.log.hasVerifiedTimestamps(in: 0..<4))
+        #expect(expires(at: harness.now))
+    }
+
+    @Test func theCompactionLagCountsFromTimestampsAfterARestart() throws {
+        harness.configuration.minCompactionLagMs = Self.hour
+        harness.configuration.segmentBytes = 16_000
+        harness.log.configure(harness.configuration)
+        try append([4, 5, 6, 7], thenReopening: true)
+        #expect(harness.settle(harness.log.compactionNeed(lastStableOffset: 4, now: harness.now)).dirtyBytes > 0)
     }
 
     @Test func theCompactionLagCountsFromTheLastWriteAfterARestart() throws {

@@ -101,10 +101,11 @@ public final class ExpiryForecast {
 
     private static func size(ofBatches bytes: [UInt8], before time: Int64) -> Int64 {
         bytes.withUnsafeBytes { memory in
+            let scratch = CodecScratch()
             var size: Int64 = 0
             var batches = RecordBatches(memory)
             while let batch = try? batches.next() {
-                guard !batch.header.lacksTimestamp, batch.header.maxTimestamp < time else { break }
+                guard batch.header.maxTimestamp < time, !batch.lacksTimestamp(using: scratch) else { break }
                 size += Int64(batch.bytes.count)
             }
             return size

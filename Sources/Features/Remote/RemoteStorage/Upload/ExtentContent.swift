@@ -19,6 +19,7 @@ struct ExtentContent {
     private(set) var lastEpoch = LeaderEpoch.unknown
     /// Whether any offset of the range has no record.
     private(set) var hasGaps = false
+    /// Whether a record has no timestamp. Only `summarize` needs it.
     private var lacksTimestamps = false
     private var index = EntryIndex()
     private var encodedAborts: [UInt8] = []
@@ -45,6 +46,12 @@ struct ExtentContent {
         guard isIntact else { throw .other("its records from offset \(offsets.upperBound) on are corrupt") }
     }
 
+    fileprivate init?(_ batches: BackupBatches, wanted: Range<Int64>) throws(RemoteError) {
+        guard let content = try ExtentContent(batches.bytes, wanted: wanted) else { return nil }
+        self = content
+        lacksTimestamps = batches.lacksTimestamps
+    }
+
     private mutating func add(_ header: RecordBatchHeader, size: Int) {
         let isWhole = Int64(header.recordCount) == header.nextOffset &- header.baseOffset
         if header.baseOffset > offsets.upperBound || !isWhole { hasGaps = true }
@@ -57,7 +64,6 @@ struct ExtentContent {
         index.blocks[last].endOffset = header.nextOffset
         index.blocks[last].size += size
         guard header.recordCount > 0 else { return }
-        if header.lacksTimestamp { lacksTimestamps = true }
         index.blocks[last].maxTimestamp = max(index.blocks[last].maxTimestamp, header.maxTimestamp)
         index.maxTimestamp = max(index.maxTimestamp, header.maxTimestamp)
     }
@@ -123,8 +129,8 @@ extension LeaderLogs {
     ) {
         read(partition, offsets: offsets, maximumBytes: maximumBytes) { result in
             completion(
-                result.flatMap { bytes in
-                    Result { () throws(RemoteError) in try ExtentContent(bytes, wanted: offsets) }
+                result.flatMap { batches in
+                    Result { () throws(RemoteError) in try ExtentContent(batches, wanted: offsets) }
                 })
         }
     }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletLogStorage
 
 /// A partition that this broker leads, in one leader epoch.
 public struct LedPartition: Sendable, Hashable {
@@ -42,7 +43,7 @@ public protocol LeaderLogs: AnyObject {
     /// - Parameter maximumBytes: the most that is returned, unless the first batch alone is larger.
     func read(
         _ partition: LedPartition, offsets: Range<Int64>, maximumBytes: Int,
-        completion: @escaping RemoteCompletion<[UInt8]>)
+        completion: @escaping RemoteCompletion<BackupBatches>)
 
     /// Waits for the end of the log's compaction, and begins no other one until `resumeCompaction`.
     ///
