@@ -33,6 +33,8 @@ extension Focus<CombinedModelRun.Operation> {
     static let loweredMinimum = Self(operations: [.lowerMinimum], clusterSizes: [1, 3])
     /// A broker misses the tombstones of a partition, and gets the partition back.
     static let returningReplicas = Self(operations: [.moveCompactedAwayAndBack], clusterSizes: [3])
+    /// The same in two clusters with mirrors between them, one of which grows and shrinks.
+    static let mirroredReturningReplicas = Self(operations: [.moveCompactedAwayAndBack])
     /// A compaction begins while a slow disk delays the roll of a segment.
     static let slowRolls = Self(operations: [.slowDisk], clusterSizes: [3], settings: ["log.cleaner.backoff.ms": "20"])
     /// A follower's disk refuses a write in the middle of a fetch response.

@@ -31,6 +31,7 @@ package enum Model: String, CaseIterable, Sendable {
     case slowSingleMirror
     case loweredMinimum
     case returningReplicas
+    case mirroredReturningReplicas
     case slowRolls
     case refusedCatchUps
     case queues
@@ -74,6 +75,8 @@ package enum Model: String, CaseIterable, Sendable {
         case .slowSingleMirror: try outcome(in: CombinedModelRun(seed: seed, focus: .slowSingleMirror))
         case .loweredMinimum: try outcome(in: CombinedModelRun(seed: seed, focus: .loweredMinimum))
         case .returningReplicas: try outcome(in: CombinedModelRun(seed: seed, focus: .returningReplicas))
+        case .mirroredReturningReplicas:
+            try outcome(in: CombinedModelRun(seed: seed, focus: .mirroredReturningReplicas))
         case .slowRolls: try outcome(in: CombinedModelRun(seed: seed, focus: .slowRolls))
         case .refusedCatchUps: try outcome(in: CombinedModelRun(seed: seed, focus: .refusedCatchUps))
         case .queues: try outcome(in: CombinedModelRun(seed: seed, focus: .queues))
