@@ -32,7 +32,7 @@ final class ProposalQueue {
     private static let timeout = Interval.seconds(10)
 
     private enum Step {
-        case decide((ClusterImage) -> Decision, since: WallTime)
+        case decide((ClusterImage) -> Decision, since: MonotonicTime)
         case close(completion: (Bool) -> Void)
     }
 
@@ -42,6 +42,7 @@ final class ProposalQueue {
     /// Why the last change that was not stored was not, for clients.
     private(set) var problem = "the metadata cannot be stored"
     private let metadataLog: any MetadataLog
+    private let monotonicClock: () -> MonotonicTime
     private let wallClock: () -> WallTime
     private let log = Logger(label: "controller")
     private var waiting = Deque<Step>()
@@ -51,16 +52,20 @@ final class ProposalQueue {
     private var isErasing = false
 
     /// - Parameter metadataLog: the log that `follower` follows already.
-    init(_ metadataLog: any MetadataLog, _ follower: MetadataFollower, wallClock: @escaping () -> WallTime) {
+    init(
+        _ metadataLog: any MetadataLog, _ follower: MetadataFollower, monotonicClock: @escaping () -> MonotonicTime,
+        wallClock: @escaping () -> WallTime
+    ) {
         self.metadataLog = metadataLog
         self.follower = follower
+        self.monotonicClock = monotonicClock
         self.wallClock = wallClock
     }
 
     /// - Parameter decide: runs when all earlier decisions are concluded. Runs again if another writer's entry is
     ///   stored first.
     func add(_ decide: @escaping (ClusterImage) -> Decision) {
-        waiting.append(.decide(decide, since: wallClock()))
+        waiting.append(.decide(decide, since: monotonicClock()))
         proceed()
     }
 
@@ -104,7 +109,7 @@ final class ProposalQueue {
         while !isProposing, let step = waiting.popFirst() {
             switch step {
             case .decide(let decide, let since):
-                if hasFailed, wallClock() - since >= ProposalQueue.timeout {
+                if hasFailed, monotonicClock() - since >= ProposalQueue.timeout {
                     // Each attempt may take as long again, and its client has waited long enough.
                     let decision = decide(follower.image)
                     decision.conclude(decision.isIndependentOfLog)

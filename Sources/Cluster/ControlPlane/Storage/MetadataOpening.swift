@@ -151,7 +151,8 @@ struct MetadataOpening {
                 switch taken {
                 case .success(let kept):
                     let home = Home(log: MovableLog(metadataLog, loop), jobs: jobs)
-                    let proposals = ProposalQueue(home.log, follower) { loop.wallTime }
+                    let proposals = ProposalQueue(
+                        home.log, follower, monotonicClock: { loop.now }, wallClock: { loop.wallTime })
                     completion(.success(Opened(proposals: proposals, home: home, place: place, kept: kept)))
                 case .failure(let error):
                     completion(.failure(StartupError(.environment, "a log directory cannot be taken over: \(error)")))

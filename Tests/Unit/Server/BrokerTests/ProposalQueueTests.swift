@@ -14,7 +14,7 @@ import Testing
     init() {
         let follower = MetadataFollower()
         log.follow(follower.receive) {}
-        queue = ProposalQueue(log, follower) { 0 }
+        queue = ProposalQueue(log, follower, monotonicClock: { 0 }, wallClock: { 0 })
     }
 
     private static func producerIDs(_ nextId: Int64) -> MetadataRecord {
@@ -64,6 +64,21 @@ import Testing
         #expect(log.store())
         #expect(outcomes == [false, false, true] && !queue.hasFailed)
         #expect(queue.follower.image.nextProducerId == 10)
+    }
+
+    @Test(arguments: [false, true]) func onlyTheMonotonicClockEndsTheWaitOfADecision(isLate: Bool) {
+        var now = MonotonicTime.zero
+        var wallTime = WallTime(timestamp: 0)
+        let timed = ProposalQueue(log, queue.follower, monotonicClock: { now }, wallClock: { wallTime })
+        var outcomes: [Bool] = []
+        for _ in 0..<2 {
+            timed.add { _ in Decision(records: [ProposalQueueTests.producerIDs(10)]) { outcomes.append($0) } }
+        }
+        now = isLate ? 10_000 : 9_999
+        wallTime = 3_600_000
+        log.respond(.failed("broken"))
+        log.store()
+        #expect(outcomes == [false, !isLate])
     }
 
     @Test(arguments: [false, true]) func aDecisionWithoutRecordsFailsWithTheLog(needsNewestImage: Bool) {
