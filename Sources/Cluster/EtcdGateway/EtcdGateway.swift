@@ -169,6 +169,8 @@ public final class EventLoopTimers: EtcdTimers {
 
     public init(_ eventLoop: EventLoop) { self.eventLoop = eventLoop }
 
+    public var now: MonotonicTime { eventLoop.now }
+
     public func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) {
         eventLoop.schedule(after: .milliseconds(wait), action)
     }

@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// The etcd operations that the metadata log uses. No call blocks. Each request gets one response, on the caller's
 /// thread.
 public protocol EtcdClient: AnyObject {
@@ -42,8 +44,10 @@ public enum EtcdWatchReport: Sendable, Equatable {
     case ended(String)
 }
 
-/// Runs actions later, on the caller's thread.
+/// Tells the time, and runs actions later, on the caller's thread.
 public protocol EtcdTimers: AnyObject {
+    var now: MonotonicTime { get }
+
     func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void)
 }
 

@@ -19,7 +19,7 @@ final class FairnessLease {
     private let name: [UInt8]
     private var lost = 0
     /// When the first proposal of `lost` was made.
-    private var waitingSince = WallTime.distantPast
+    private var waitingSince = MonotonicTime.distantPast
     /// Whether the key was there with our name when etcd was asked last.
     private(set) var isOurs = false
 
@@ -36,7 +36,7 @@ final class FairnessLease {
     }
 
     /// - Parameter time: when the proposal was made.
-    func ended(_ outcome: ProposalOutcome, madeAt time: WallTime) {
+    func ended(_ outcome: ProposalOutcome, madeAt time: MonotonicTime) {
         if lost == 0 { waitingSince = time }
         lost = outcome == .overtaken ? lost + 1 : 0
         guard isOurs, outcome != .overtaken else { return }
@@ -49,7 +49,7 @@ final class FairnessLease {
     func expire() { isOurs = false }
 
     /// Acquires the lease if that is due, and then calls `completion`.
-    func acquire(now: WallTime, completion: @escaping () -> Void) {
+    func acquire(now: MonotonicTime, completion: @escaping () -> Void) {
         guard lost >= FairnessLease.losses, now - waitingSince >= FairnessLease.minimumWait, !isOurs else {
             return completion()
         }

@@ -17,6 +17,7 @@ final class Proposer {
         /// With all its records. A proposal without records only asks whether `predecessor` is the newest entry.
         let entry: StoredEntry
         let isUrgent: Bool
+        let madeAt: MonotonicTime
         /// The value under the entry's key; nil until everything is stored that it names.
         var value: [UInt8]?
         /// The keys of the records, if they are too large for the entry.
@@ -51,7 +52,8 @@ final class Proposer {
             controllerEpoch: max(predecessor.position.controllerEpoch, 1), time: now.timestamp,
             recordCount: UInt32(records.count), content: .records(bytes))
         current = Proposal(
-            predecessor: predecessor, entry: entry, isUrgent: records.allSatisfy(\.isUrgent), completion: completion)
+            predecessor: predecessor, entry: entry, isUrgent: records.allSatisfy(\.isUrgent), madeAt: client.timers.now,
+            completion: completion)
         client.timers.schedule(afterMilliseconds: Proposer.timeout) { [self] in
             let reason = client.problem.map { "\($0)" } ?? "etcd has not responded for \(Proposer.timeout / 1_000) s"
             end(id, .failed(reason))
@@ -92,9 +94,9 @@ final class Proposer {
     }
 
     private func begin(storing entry: StoredEntry) {
-        guard current?.entry.id == entry.id else { return }
+        guard let proposal = current, proposal.entry.id == entry.id else { return }
         current?.value = entry.encoded
-        turn.acquire(now: WallTime(timestamp: entry.time)) { [self] in send(entry.id) }
+        turn.acquire(now: proposal.madeAt) { [self] in send(entry.id) }
     }
 
     private func transaction(_ proposal: Proposal, _ value: [UInt8]) -> EtcdTransaction {
@@ -171,7 +173,7 @@ final class Proposer {
     private func end(_ id: ProposalID, _ outcome: ProposalOutcome) {
         guard let proposal = current, proposal.entry.id == id else { return }
         current = nil
-        if proposal.value != nil { turn.ended(outcome, madeAt: WallTime(timestamp: proposal.entry.time)) }
+        if proposal.value != nil { turn.ended(outcome, madeAt: proposal.madeAt) }
         if outcome == .overtaken, let body = proposal.body {
             client.run(EtcdTransaction([.delete(body)]), attempts: 1) { _ in }
         }

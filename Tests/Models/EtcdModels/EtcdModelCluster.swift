@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletEtcdStore
 import MartletModelSupport
+import MartletRuntime
 
 /// An etcd cluster on a model's clock, and what can happen to it.
 final class EtcdModelCluster {
@@ -54,6 +55,8 @@ final class EtcdModelClient: EtcdClient, EtcdTimers {
         self.cluster = cluster
         self.hasFaults = hasFaults
     }
+
+    var now: MonotonicTime { MonotonicTime.zero + .milliseconds(cluster.clock.now) }
 
     func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) {
         cluster.clock.schedule(at: cluster.clock.now + wait) { [self] in

@@ -219,6 +219,7 @@ package final class CurrentMetadata {
 private final class ImmediateEtcdClient: EtcdClient, EtcdTimers {
     private let etcd: SimulatedEtcd
 
+    let now = MonotonicTime.zero
     var scheduled: [() -> Void] = []
 
     init(_ etcd: SimulatedEtcd) { self.etcd = etcd }

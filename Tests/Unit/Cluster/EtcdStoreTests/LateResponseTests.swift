@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletEtcdModels
 import MartletEtcdStore
 import MartletMetadata
@@ -10,6 +11,7 @@ import Testing
     /// Carries out requests at once, and leaves it to the test when their responses arrive, and when timers fire.
     private final class HoldingClient: EtcdClient, EtcdTimers {
         private let etcd: any EtcdClient
+        let now = MonotonicTime.zero
         var responses: [() -> Void] = []
         var timers: [() -> Void] = []
 

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletEtcdStore
 import MartletMetadata
 import MartletTestSupport
@@ -12,6 +13,7 @@ import Testing
             func cancel() {}
         }
 
+        let now = MonotonicTime.zero
         let usage: EtcdUsage
 
         init(usage: EtcdUsage) { self.usage = usage }
