@@ -24,7 +24,7 @@ package struct StoredInstance: Sendable {
     let subscriptionID: Int32
     private let intervalMs: Int64
     /// When it has pushed last.
-    package private(set) var reportedAt = WallTime(timestamp: 0)
+    package private(set) var reportedAt = MonotonicTime.zero
     /// Why the last push was refused; nil if it was not.
     package private(set) var refusal: PushRefusal?
     package private(set) var series: [SeriesKey: Series] = [:]
@@ -41,11 +41,11 @@ package struct StoredInstance: Sendable {
     var bytes: Int { Self.overheadBytes + seriesBytes }
 
     /// Whether the client still pushes: it has missed at most two pushes.
-    package func isCurrent(now: WallTime) -> Bool { now - reportedAt <= .milliseconds(3 * intervalMs) }
+    package func isCurrent(now: MonotonicTime) -> Bool { now - reportedAt <= .milliseconds(3 * intervalMs) }
 
-    func isExpired(now: WallTime) -> Bool { !isCurrent(now: now) && now - reportedAt > Self.retention }
+    func isExpired(now: MonotonicTime) -> Bool { !isCurrent(now: now) && now - reportedAt > Self.retention }
 
-    mutating func record(_ push: Result<PushedMetrics, PushRefusal>, now: WallTime) {
+    mutating func record(_ push: Result<PushedMetrics, PushRefusal>, now: MonotonicTime) {
         reportedAt = now
         switch push {
         case .success(let metrics): merge(metrics)

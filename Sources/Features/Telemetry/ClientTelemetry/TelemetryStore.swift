@@ -25,7 +25,8 @@ package struct TelemetryStore {
     ///
     /// - Returns: the error for the client, if any.
     package mutating func record(
-        _ push: Result<PushedMetrics, PushRefusal>, of client: ClientInstance, assignment: Assignment, now: WallTime
+        _ push: Result<PushedMetrics, PushRefusal>, of client: ClientInstance, assignment: Assignment,
+        now: MonotonicTime
     ) -> PushRefusal? {
         let key = Key(id: client.id, principal: client.principal)
         var instance = StoredInstance(client: client, assignment: assignment)
@@ -39,7 +40,7 @@ package struct TelemetryStore {
     }
 
     /// Forgets the instances that have not pushed for long.
-    package mutating func expire(now: WallTime) {
+    package mutating func expire(now: MonotonicTime) {
         let expired = stored.filter { $0.value.isExpired(now: now) }
         for key in expired.keys { remove(key) }
     }

@@ -21,7 +21,7 @@ final class TelemetryCollector {
     func record(_ push: Result<PushedMetrics, PushRefusal>, of client: ClientInstance, assignment: Assignment)
         -> ErrorCode
     {
-        let refusal = store.record(push, of: client, assignment: assignment, now: loop.wallTime)
+        let refusal = store.record(push, of: client, assignment: assignment, now: loop.now)
         if refusal == nil { acceptedPushes += 1 } else { refusedPushes += 1 }
         scheduleExpiry()
         return refusal?.code ?? .none
@@ -32,7 +32,7 @@ final class TelemetryCollector {
         isExpiryScheduled = true
         loop.schedule(after: Self.expiryInterval) { [self] in
             isExpiryScheduled = false
-            store.expire(now: loop.wallTime)
+            store.expire(now: loop.now)
             scheduleExpiry()
         }
     }
@@ -41,7 +41,7 @@ final class TelemetryCollector {
 
     /// - Parameter maximumClients: how many instances have their values written.
     func metrics(maximumClients: Int) -> MetricsSection {
-        let now = loop.wallTime
+        let now = loop.now
         let current = store.instances.filter { $0.isCurrent(now: now) }
         return MetricsSection { [acceptedPushes, refusedPushes, evictions = store.evictions] writer in
             writer.begin("martlet_telemetry_instances", .gauge, "Client instances that push their metrics here.")

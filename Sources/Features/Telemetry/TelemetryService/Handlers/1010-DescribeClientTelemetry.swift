@@ -20,11 +20,12 @@ enum DescribeClientTelemetryHandler {
         let clientID = try context.decode(DescribeClientTelemetryRequest.self).clientId
         let seesCluster = context.sees(.describe, on: .cluster)
         let owner = seesCluster ? nil : context.principal.description
-        let now = context.shard.loop.wallTime
-        var response = Response(isEnabled: service.isEnabled, nowMs: now.timestamp)
+        let now = context.shard.loop.now
+        let wallTime = context.shard.loop.wallTime
+        var response = Response(isEnabled: service.isEnabled, nowMs: wallTime.timestamp)
         if seesCluster || context.sees(.describeConfigs, on: .cluster) {
             let watches = service.subscriptions.watches.filter {
-                $0.endMs > now.timestamp && $0.isOf(clientID: clientID)
+                $0.endMs > wallTime.timestamp && $0.isOf(clientID: clientID)
             }
             response.watchEndsMs = watches.map(\.endMs)
         }
@@ -34,16 +35,20 @@ enum DescribeClientTelemetryHandler {
             reply(instances.filter { owner == nil || $0.client.principal == owner })
         } completion: { instances in
             let newest = instances.sorted { $0.reportedAt > $1.reportedAt }.prefix(maximumInstances)
-            response.instances = newest.map { describe($0, now: now) }
+            response.instances = newest.map { describe($0, now: now, wallTime: wallTime) }
             response.omittedInstances = Int32(instances.count - newest.count)
             respond(response)
         }
     }
 
-    private static func describe(_ instance: StoredInstance, now: WallTime) -> Response.ReportingInstance {
-        Response.ReportingInstance(
+    private static func describe(_ instance: StoredInstance, now: MonotonicTime, wallTime: WallTime)
+        -> Response.ReportingInstance
+    {
+        let age = now - instance.reportedAt
+        let reportedAt = wallTime - age
+        return Response.ReportingInstance(
             instanceId: instance.client.id, software: instance.client.software, host: instance.client.host,
-            reportedMs: instance.reportedAt.timestamp, isCurrent: instance.isCurrent(now: now),
+            reportedMs: reportedAt.timestamp, isCurrent: instance.isCurrent(now: now),
             problem: instance.refusal?.reason,
             figures: instance.figures.map { Response.ReportedFigure(name: $0.figure.rawValue, value: $0.value) })
     }

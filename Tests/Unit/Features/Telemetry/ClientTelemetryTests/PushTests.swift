@@ -153,7 +153,7 @@ private func refusal(of payload: [UInt8], codec: Int8 = 0) -> ErrorCode? {
         for number in 0..<TelemetryStore.maximumInstances + 3 {
             _ = store.record(
                 empty, of: makeClient(number: UInt64(number)), assignment: everything,
-                now: WallTime(timestamp: Int64(number)))
+                now: MonotonicTime(milliseconds: Int64(number)))
         }
         #expect(store.instances.count == TelemetryStore.maximumInstances)
         #expect(store.instances.map(\.reportedAt).min() == 3)
