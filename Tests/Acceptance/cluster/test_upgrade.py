@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from testkit import cli, clusters, history, mirrors, registries
+from testkit import cli, clusters, history, http_api, mirrors, registries
 from testkit.backups import TIERED_ARGUMENTS, Backup, checkpoint
 from testkit.brokers import StartFailed
 from testkit.selection import SEED, need
@@ -120,6 +120,22 @@ def test_a_broker_can_go_back_until_the_format_level_rises(make_broker):
     del broker.binary
     check_that_it_stays_secured(broker)
     broker.start()
+
+
+def test_a_trim_by_time_relies_on_write_times_only_after_the_format_level_rises(make_broker):
+    broker = make_broker(settings=http_api.SETTINGS)
+    broker.binary = need("EARLIER_MARTLET")
+    restart_upgraded(broker.start())
+    topic = cli.Commands(broker).topic({"value": "new", "partition": 0, "timestamp": -1})
+    api = http_api.Api(broker)
+    path = f"/topics/{topic}/trim"
+    future = "2200-01-01T00:00:00Z"
+    assert "has records without a timestamp" in http_api.problem(api.post, path, time=future)["detail"]
+    assert len(api.read(topic)) == 1
+
+    cli.call(broker, *RAISE_FORMAT_LEVEL)
+    wait_until(lambda: http_api.refusal(api.post, path, time=future) is None)
+    assert api.read(topic) == []
 
 
 def test_the_format_level_waits_for_a_stopped_broker_and_keeps_the_earlier_version_out(tmp_path):

@@ -14,6 +14,7 @@ from testkit.pages import run_script, shell_blocks
 from testkit.paths import BINARY
 from testkit.reserved_ports import reserve_port
 from testkit.selection import need
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 SETTINGS = {"group.initial.rebalance.delay.ms": 0, "log.retention.ms": -1}
@@ -39,6 +40,14 @@ def own(tmp_path_factory):
 def kafka(tmp_path_factory):
     need("KAFKA_HOME")
     with brokers.Kafka(tmp_path_factory.mktemp("kafka"), SETTINGS) as broker:
+        yield Commands(broker)
+
+
+@pytest.fixture(scope="module")
+def earlier(tmp_path_factory):
+    broker = brokers.Martlet(tmp_path_factory.mktemp("earlier"), SETTINGS)
+    broker.binary = need("EARLIER_MARTLET")
+    with broker:
         yield Commands(broker)
 
 
@@ -171,6 +180,27 @@ def test_a_trim_by_time_keeps_a_new_record_behind_an_old_one(cli):
     # Kafka does not tell the age of such a record, so the command refuses there.
     assert done.returncode == 0 or "has records without a timestamp" in done.stderr
     assert cli.words(f"consume {topic} --last 1") == ["-1"]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("cli", ["kafka", "earlier"], indirect=True)
+def test_a_trim_by_time_checks_all_records_if_the_broker_ignores_write_times(cli):
+    topic = cli.topic(*[{"value": str(time), "partition": 0, "timestamp": time} for time in (5, -1, 6)])
+    producer = Producer({"bootstrap.servers": cli.broker.address, "transactional.id": topic})
+    producer.list_topics(topic, 30)
+    producer.init_transactions(30)
+    producer.begin_transaction()
+    producer.produce(topic, "before a marker", partition=0)
+    producer.commit_transaction(30)
+    wait_until(lambda: "would delete 5 records" in cli.run(f"topic trim {topic} --all --dry-run").stdout)
+
+    # The first range ends with an old record, and the second one with the transaction's marker.
+    future = "2200-01-01T00:00:00Z"
+    for time in ("7d", future):
+        refusal = cli.run(f"topic trim {topic} --before {time}", status=1).stderr
+        assert "has records without a timestamp" in refusal and "--before-offset" in refusal
+    assert "deleted 2 records" in cli.run(f"topic trim {topic} --before-offset 2 --partition 0").stdout
+    assert "deleted 3 records" in cli.run(f"topic trim {topic} --before {future}").stdout
 
 
 def test_trim(cli):

@@ -34,15 +34,16 @@ extension TopicAdmin {
         find(selection, completion: found)
     }
 
-    /// Finds a partition in which the last record that a plan deletes has no timestamp; nil if there is none.
-    package func findUnknownAge(in moves: [OffsetMove], completion: @escaping AdminCompletion<TopicPartition?>) {
-        var lastRecords: [TopicPartition: LogRange] = [:]
-        for move in moves where move.from != move.to {
-            lastRecords[move.partition] = .unverified(move.to - 1..<move.to)
+    /// Finds a partition in which a plan deletes a record without a timestamp; nil if there is none.
+    package func findMissingTimestamp(in moves: [OffsetMove], completion: @escaping AdminCompletion<TopicPartition?>) {
+        var ranges: [TopicPartition: LogRange] = [:]
+        for move in moves {
+            let logStart = move.from ?? 0
+            ranges[move.partition] = .unverified(logStart..<move.to)
         }
         var found: TopicPartition?
         var reader: RangeReader?
-        reader = RangeReader(lastRecords, client: client, isolationLevel: .readUncommitted) { record, partition in
+        reader = RangeReader(ranges, client: client, isolationLevel: .readUncommitted) { record, partition in
             if record.timestamp < 0 { found = partition }
             return found == nil
         } completion: { result in

@@ -9,7 +9,7 @@ import MartletRuntime
 public struct MirrorAdmin {
     package let client: Client
 
-    /// Whether the brokers are Martlet's. Others close the connection when they are sent a command for mirrors.
+    /// Whether the brokers have mirrors. Others close the connection when they are sent a command for mirrors.
     public func areSupported(completion: @escaping (Result<Bool, ClientError>) -> Void) {
         var request = DescribeClusterRequest()
         request.asksForMirrors = true

@@ -171,12 +171,12 @@ final class ClusterStateReader {
         }
     }
 
-    /// For a caller who may not read the settings that tell Martlet from Kafka. Only Martlet has mirrors.
+    /// For a caller who may not read the settings that tell Martlet from Kafka.
     private func findSubjectRules(completion: @escaping AdminCompletion<Void>) {
         let answered = orFail(completion) { [self] (isMartlet: Bool) in
             if isMartlet { readSubjectRules(completion: completion) } else { completion(.success(())) }
         }
-        client.admin.mirrors.areSupported(completion: answered)
+        client.admin.cluster.isMartlet(completion: answered)
     }
 
     private func readSubjectRules(completion: @escaping AdminCompletion<Void>) {

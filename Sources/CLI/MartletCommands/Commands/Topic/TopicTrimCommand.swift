@@ -63,25 +63,21 @@ struct TopicTrimCommand: ParsableCommand {
                     session.refuse(
                         error.message, "Nothing is deleted. --partition chooses partitions, --all empties them.")
                 case .failure(let error): session.fail(error)
-                case .success(let moves): checkAges(in: moves, session) { trim(by: moves, session) }
+                case .success(let moves) where before != nil: trimIfAgesAreKnown(by: moves, session)
+                case .success(let moves): trim(by: moves, session)
                 }
             }
         }
     }
 
-    /// Kafka's search by time passes over records without a timestamp, even if they were just written.
-    private func checkAges(in moves: [OffsetMove], _ session: ClusterSession, then proceed: @escaping () -> Void) {
-        guard before != nil else { return proceed() }
-        let checked = session.orFail { (partition: TopicPartition?) in
-            guard let partition else { return proceed() }
-            session.refuse(
-                "\(partition) has records without a timestamp, and this cluster does not tell their age",
-                "Nothing is deleted. --before-offset trims by offset.")
+    private func trimIfAgesAreKnown(by moves: [OffsetMove], _ session: ClusterSession) {
+        session.admin.topics.checkAges(in: moves) { result in
+            switch result {
+            case .success: trim(by: moves, session)
+            case .failure(let error):
+                session.refuse(error.message, "Nothing is deleted. --before-offset trims by offset.")
+            }
         }
-        let identified = session.orFail { (isMartlet: Bool) in
-            if isMartlet { proceed() } else { session.admin.topics.findUnknownAge(in: moves, completion: checked) }
-        }
-        session.admin.mirrors.areSupported(completion: identified)
     }
 
     private func trim(by moves: [OffsetMove], _ session: ClusterSession) {

@@ -3,6 +3,7 @@ import MartletConfiguration
 import MartletHTTPServer
 import MartletKafkaClientCore
 import MartletKafkaMessages
+import MartletServerAdmin
 import MartletTextFormats
 
 /// Topics and their settings.
@@ -118,15 +119,22 @@ enum TopicEndpoints {
     private static func trim(_ call: APICall, parameters: Parameters) throws {
         let (selection, newStart) = try trimTarget(call, parameters: parameters)
         let isDryRun = try parameters.flag("dryRun")
+        let isByTime = try parameters.time("time", now: call.wallTime) != nil
         let planned = call.onSuccess { (moves: [OffsetMove]) in
-            let respond = call.responding { (_: Void) in JSON(members: ["items": .array(moves.map(\.json))]) }
-            if isDryRun {
-                respond(.success(()))
-            } else {
-                call.admin.topics.trim(by: moves, completion: respond)
-            }
+            guard isByTime else { return finishTrim(by: moves, isDryRun: isDryRun, call: call) }
+            let checked = call.onSuccess { (_: Void) in finishTrim(by: moves, isDryRun: isDryRun, call: call) }
+            call.admin.topics.checkAges(in: moves, completion: checked)
         }
         call.admin.topics.planTrim(of: selection, before: newStart, completion: planned)
+    }
+
+    private static func finishTrim(by moves: [OffsetMove], isDryRun: Bool, call: APICall) {
+        let respond = call.responding { (_: Void) in JSON(members: ["items": .array(moves.map(\.json))]) }
+        if isDryRun {
+            respond(.success(()))
+        } else {
+            call.admin.topics.trim(by: moves, completion: respond)
+        }
     }
 
     /// Reads which partitions to trim, and where: all at one position, or each at its own offset.
