@@ -238,7 +238,7 @@ let featuresTargets: [Target] = [
             "OpenIDConnect", "PlainText", "Records", "RegistryProtocol", "RegistryService", "Runtime", "SASL",
             "SchemaClient", "SchemaCore", "SchemaRegistry", "ServerAdmin", "TextFormats", "TopicRecords",
         ], development: .speed, release: .size),
-    tests("Features/Console/ConsoleService", ["Bytes", "HTTPServer", "TextFormats", "TopicRecords"]),
+    tests("Features/Console/ConsoleService", ["Bytes", "HTTPServer", "Metadata", "TextFormats", "TopicRecords"]),
     library(
         "Features/Groups/GroupCoordinator",
         [
@@ -409,8 +409,8 @@ let clientTargets: [Target] = [
         "Client/KafkaClientCore",
         [
             "AdminCore", "Bytes", "ConsoleService", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
-            "MartletClient", "MartletStreams", "MirrorTools", "Mirroring", "Records", "ReferenceKafka", "Runtime",
-            "ScriptedLinks", "ShareDelivery", "TopicRecords",
+            "MartletClient", "MartletStreams", "Metadata", "MirrorTools", "Mirroring", "Records", "ReferenceKafka",
+            "Runtime", "ScriptedLinks", "ShareDelivery", "TopicRecords",
         ]),
     library(
         "Client/AdminCore",

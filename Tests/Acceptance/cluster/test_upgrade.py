@@ -3,6 +3,7 @@
 EARLIER_MARTLET names the release of commit 27d7e6c9, or of a later one that has no format level 1.
 """
 
+import json
 import random
 import subprocess
 
@@ -136,6 +137,22 @@ def test_a_trim_by_time_relies_on_write_times_only_after_the_format_level_rises(
     cli.call(broker, *RAISE_FORMAT_LEVEL)
     wait_until(lambda: http_api.refusal(api.post, path, time=future) is None)
     assert api.read(topic) == []
+
+
+def test_the_earlier_version_reads_a_cursor_of_format_level_zero(make_broker):
+    broker = make_broker(settings=http_api.SETTINGS)
+    broker.binary = need("EARLIER_MARTLET")
+    restart_upgraded(broker.start())
+    api = http_api.Api(broker)
+    api.create("events")
+    api.produce("events", "first", "second")
+    cursor = api.get("/topics/events/records", limit=1)["cursor"]
+
+    restart_earlier(broker)
+    # The response is not compared with openapi.json, which describes the present version.
+    response = http_api.Api(broker).request("GET", f"/api/v1/topics/events/records?cursor={cursor}")
+    assert response.status == 200
+    assert [record["offset"] for record in json.load(response)["records"]] == [1]
 
 
 def test_the_format_level_waits_for_a_stopped_broker_and_keeps_the_earlier_version_out(tmp_path):

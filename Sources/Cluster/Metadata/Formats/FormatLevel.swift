@@ -8,6 +8,7 @@
 /// | | Pauses of more than 2³¹ ms in the state of a share partition. |
 /// | | A broker's protections and whether it has a bucket, in version 2 of its registration. |
 /// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |
+/// | | A version byte in the cursors and event ids of the HTTP API. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -28,6 +29,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether the state of a share partition may have a pause of more than `Int32.max` milliseconds.
     public var hasLongSharePauses: Bool { self >= .one }
+
+    /// Whether the cursors and event ids of the HTTP API begin with a version.
+    public var hasVersionedCursors: Bool { self >= .one }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

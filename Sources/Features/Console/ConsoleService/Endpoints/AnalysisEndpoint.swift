@@ -3,6 +3,7 @@ import MartletBytes
 import MartletClocks
 import MartletHTTPServer
 import MartletKafkaClientCore
+import MartletMetadata
 import MartletTextFormats
 import MartletTopicRecords
 
@@ -57,7 +58,7 @@ enum AnalysisEndpoint {
 
     /// Signs the size of the rest's bytes, those bytes, and the figures.
     private static func encode(_ analysis: TopicAnalysis, call: APICall) -> String {
-        let rest = analysis.rest.encoded
+        let rest = analysis.rest.encoded(at: call.caller.image.formatLevel)
         var writer = ByteWriter()
         writer.write(Int32(rest.count))
         writer.write(rest)

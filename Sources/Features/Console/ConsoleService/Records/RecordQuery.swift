@@ -3,6 +3,7 @@ import MartletBytes
 import MartletClocks
 import MartletHTTPServer
 import MartletKafkaClientCore
+import MartletMetadata
 import MartletRecords
 import MartletTextFormats
 import MartletTopicRecords
@@ -143,6 +144,7 @@ extension RecordSelection {
     func nextCursor(for call: APICall) -> JSON { ranges.isEmpty ? .null : cursor(for: call) }
 
     func cursor(for call: APICall) -> JSON {
-        .string(call.caller.signer.sign(encoded, for: .cursor, until: call.wallTime + Self.cursorLifetime))
+        let content = encoded(at: call.caller.image.formatLevel)
+        return .string(call.caller.signer.sign(content, for: .cursor, until: call.wallTime + Self.cursorLifetime))
     }
 }

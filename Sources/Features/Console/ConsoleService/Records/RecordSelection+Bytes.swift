@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletKafkaClientCore
+import MartletMetadata
 import MartletTopicRecords
 
 /// The content of a cursor, and of the id of an event.
@@ -11,7 +12,8 @@ import MartletTopicRecords
 ///     ranges, up to the end        partition (varint), first offset (varlong), length (varlong),
 ///                                  and the leader epoch (varint, -1 if unknown) if it has epochs
 ///
-/// The first format is still read. It has no version, and has each leader epoch as an empty range before the real one.
+/// The first format is written at format level 0, and always read.
+/// It has no version, and has each leader epoch as an empty range before the real one.
 extension RecordSelection {
     /// No topic id begins with the bytes 0xF8 to 0xFB, since its text would begin with `-`. So these versions cannot be
     /// mistaken for the first format.
@@ -21,19 +23,28 @@ extension RecordSelection {
     /// The whole has to fit into a URL or a header, so the largest selections go without epochs.
     private static let maximumPartitionsWithEpochs = RecordQuery.maximumPartitions / 2
 
-    var encoded: [UInt8] {
+    func encoded(at level: FormatLevel) -> [UInt8] {
+        let hasVersion = level.hasVersionedCursors
         let hasEpochs = ranges.count <= Self.maximumPartitionsWithEpochs
         var writer = ByteWriter()
-        writer.write(Self.version)
-        writer.write(hasEpochs)
+        if hasVersion {
+            writer.write(Self.version)
+            writer.write(hasEpochs)
+        }
         writer.write(topicID)
         writer.writeVarint(Int32(unavailable.count))
         for partition in unavailable { writer.writeVarint(partition) }
         for (partition, range) in ranges.sorted(by: { $0.key < $1.key }) where !range.isEmpty {
+            let leaderEpoch = leaderEpochs[partition] ?? -1
+            if hasEpochs, !hasVersion, leaderEpoch >= 0 {
+                writer.writeVarint(partition.partition)
+                writer.writeVarlong(Int64(leaderEpoch))
+                writer.writeVarlong(0)
+            }
             writer.writeVarint(partition.partition)
             writer.writeVarlong(range.lowerBound)
             writer.writeVarlong(range.upperBound == .max ? Self.unbounded : range.upperBound - range.lowerBound)
-            if hasEpochs { writer.writeVarint(leaderEpochs[partition] ?? -1) }
+            if hasEpochs, hasVersion { writer.writeVarint(leaderEpoch) }
         }
         return writer.bytes
     }

@@ -207,7 +207,8 @@ final class RecordStream {
         var reached = position
         if let reader { reached.advance(to: reader) }
         let gap = gapEvent(deleted: deleted)
-        var text = Array("\(gap)event: records\nid: \(Base64.encode(url: reached.encoded))\ndata: [".utf8)
+        let eventID = reached.encoded(at: call.caller.image.formatLevel)
+        var text = Array("\(gap)event: records\nid: \(Base64.encode(url: eventID))\ndata: [".utf8)
         text.appendList(page.records) { $0 += $1 }
         text += "]\n\n".utf8
         return text

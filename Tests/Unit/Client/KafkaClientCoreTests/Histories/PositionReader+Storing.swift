@@ -3,6 +3,7 @@ import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletMirroring
 import MartletRecords
 import MartletRuntime
@@ -81,7 +82,7 @@ extension PositionReader {
         var selection = RecordSelection(
             topic: topic, topicID: log.topicID, ranges: [log.partition: 0..<Int64.max], unavailable: [])
         _ = read(&selection)
-        var decoded = try #require(RecordSelection.decode(selection.encoded, topic: topic))
+        var decoded = try #require(RecordSelection.decode(selection.encoded(at: .newest), topic: topic))
         return { read(&decoded) }
     }
 

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletMetadata
 import MartletTestSupport
 import MartletTextFormats
 import MartletTopicRecords
@@ -36,7 +37,8 @@ import Testing
         let withoutVersion: [UInt8] = topicID + [0, 2, 14, 0, 2, 10, 6]
         let withVersion: [UInt8] = [0xF8, 1] + topicID + [0, 2, 10, 6, 14]
         #expect(RecordSelection.decode(withoutVersion, topic: "t") == selection)
-        #expect(selection.encoded == withVersion)
+        #expect(selection.encoded(at: .newest) == withVersion)
+        #expect(selection.encoded(at: .zero) == withoutVersion)
     }
 
     @Test func positionsAreReadBackAndDamagedOnesDoNotTrap() {
@@ -46,10 +48,10 @@ import Testing
             ranges: [partitions[0]: 5..<Int64.max, partitions[1]: (1 << 62)..<Int64.max - 1],
             unavailable: [2])
         selection.leaderEpochs[partitions[0]] = 7
-        #expect(RecordSelection.decode(selection.encoded, topic: "t") == selection)
+        #expect(RecordSelection.decode(selection.encoded(at: .newest), topic: "t") == selection)
         var random = TestSettings.generator()
         for _ in 0..<2_000 {
-            var bytes = selection.encoded
+            var bytes = selection.encoded(at: .newest)
             for _ in 0..<2 { bytes[.random(in: 16..<bytes.count, using: &random)] = random.next() }
             #expect(RecordSelection.decode(bytes, topic: "t")?.ranges.values.contains { $0.lowerBound < 0 } != true)
         }
