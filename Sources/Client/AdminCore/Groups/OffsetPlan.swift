@@ -25,6 +25,8 @@ package struct OffsetBounds: Equatable {
     package let latest: Int64
     /// The offset that was found for a time.
     var atTime: Int64?
+    /// `committed` with its leader epoch.
+    var committedPosition: LogPosition?
 }
 
 /// Why an offset cannot be moved.
@@ -58,6 +60,8 @@ package struct OffsetMove: Equatable {
     var wanted: Int64?
     /// Whether the target is a time that no record has reached. `to` is then the end of the log.
     package var isAfterLastRecord = false
+    /// The committed position, if the group is to stay there. A new lookup would hide a truncation since that commit.
+    var keptPosition: LogPosition?
 
     /// Tells that the requested offset is outside of the log; nil if it is inside.
     package var note: String? {
@@ -102,7 +106,8 @@ extension OffsetTarget {
             moves.append(
                 OffsetMove(
                     partition: partition, from: known.committed, to: to, wanted: wanted == to ? nil : wanted,
-                    isAfterLastRecord: known.atTime == known.latest))
+                    isAfterLastRecord: known.atTime == known.latest,
+                    keptPosition: self == .current ? known.committedPosition : nil))
         }
         return moves
     }
@@ -144,7 +149,8 @@ extension GroupAdmin {
         }
     }
 
-    /// Sets the offsets that `planReset` has computed. Those of a consumer group get their leader epochs in the present logs.
+    /// Sets the offsets that `planReset` has computed. Those of a consumer group get their leader epochs in the present logs,
+    /// unless a move keeps its position.
     ///
     /// - Parameter completion: is given the error of each partition whose offset may not be set, in the order of the moves.
     package func reset(
@@ -162,7 +168,11 @@ extension GroupAdmin {
             completion(.success(errors))
         }
         let found = orFail(completion) { (positions: LogPositions) in
-            setOffsets(of: group, to: positions.mapValues { GroupOffset($0) }, completion: committed)
+            var targets = positions.mapValues { GroupOffset($0) }
+            for move in moves {
+                if let kept = move.keptPosition, !kept.isUnverified { targets[move.partition] = GroupOffset(kept) }
+            }
+            setOffsets(of: group, to: targets, completion: committed)
         }
         describe(group) { result in
             if (try? result.get().kind) == .share {
@@ -215,7 +225,7 @@ extension GroupAdmin {
             for (partition, start) in earliest {
                 bounds[partition] = OffsetBounds(
                     committed: committed[partition]?.offset, earliest: start, latest: latest[partition] ?? start,
-                    atTime: atTime[partition])
+                    atTime: atTime[partition], committedPosition: committed[partition]?.position)
             }
             completion(.success(Result { () throws(OffsetPlanError) in try target.plan(bounds) }))
         }
