@@ -85,14 +85,35 @@ final class OffsetCommitter {
 
     /// Reads a group's offsets in this cluster, and then writes those of the source that are due.
     ///
+    /// They are read again after the search for leader epochs. That can take seconds, in which a consumer may commit.
+    ///
     /// - Parameter completion: gets OFFSET_OUT_OF_RANGE if the group stays ahead of the source in a partition.
     private func commit(
         _ offsets: [Offset], for group: String, of mirror: String, completion: @escaping (ErrorCode) -> Void
     ) {
+        findDue(among: offsets, for: group, of: mirror, onFailure: completion) { [self] due, wasAhead in
+            guard !due.isEmpty else { return completion(wasAhead ? .offsetOutOfRange : .none) }
+            findEpochs(of: due) { [self] found in
+                findDue(among: offsets, for: group, of: mirror, onFailure: completion) { [self] stillDue, isAhead in
+                    let partitions = Set(stillDue.map(\.topicPartition))
+                    let remaining = found.filter { partitions.contains($0.source.topicPartition) }
+                    write(remaining, for: group, of: mirror) { error in
+                        completion(error == .none && isAhead ? .offsetOutOfRange : error)
+                    }
+                }
+            }
+        }
+    }
+
+    /// Compares the source's offsets with those that a group has in this cluster now.
+    private func findDue(
+        among offsets: [Offset], for group: String, of mirror: String, onFailure: @escaping (ErrorCode) -> Void,
+        onSuccess: @escaping (_ due: [Offset], _ isAhead: Bool) -> Void
+    ) {
         let fetch = OffsetFetchRequest.OffsetFetchRequestGroup(groupId: group, topics: nil)
         coordinators.call(group, .fetchOffsets(fetch, requiresStable: false)) { [self] outcome in
-            guard case .success(.fetchOffsets(let row)) = outcome else { return completion(.coordinatorNotAvailable) }
-            guard row.errorCode == .none else { return completion(row.errorCode) }
+            guard case .success(.fetchOffsets(let row)) = outcome else { return onFailure(.coordinatorNotAvailable) }
+            guard row.errorCode == .none else { return onFailure(row.errorCode) }
             var present: [TopicPartition: Int64] = [:]
             for topic in row.topics {
                 for each in topic.partitions {
@@ -119,11 +140,7 @@ final class OffsetCommitter {
                 }
                 return local > offset.offset
             }
-            findEpochs(of: due) { [self] found in
-                write(found, for: group, of: mirror) { error in
-                    completion(error == .none && isAhead ? .offsetOutOfRange : error)
-                }
-            }
+            onSuccess(due, isAhead)
         }
     }
 
