@@ -7,8 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from testkit import mirrors
+from testkit import mirrors, wire
 from testkit.clusters import Cluster
+from testkit.record_batches import build_batch
 from testkit.transactions import call
 from testkit.waiting import wait_for_value
 
@@ -31,6 +32,23 @@ def paused(broker):
         yield
     finally:
         broker.process.send_signal(signal.SIGCONT)
+
+
+def test_a_duplicate_with_acks_1_does_not_wait_for_followers(cluster):
+    cluster.heal()
+    node = call(cluster.brokers[0], "Metadata", 8, topics=[{"name": "t"}])["topics"][0]["partitions"][0]["leaderId"]
+    leader, follower = cluster.brokers[node - 1], cluster.brokers[node % 3]
+    mirrors.write(leader, "t", "first")
+    batch = build_batch([("key", "value")], producer_id=9, producer_epoch=0, sequence=0)
+    request = wire.produce_values("t", {0: batch}) | {"acks": 1}
+    with paused(follower):
+        for _ in range(2):
+            began = time.monotonic()
+            row = call(leader, "Produce", 8, **request)["responses"][0]["partitionResponses"][0]
+            assert (row["errorCode"], row["baseOffset"]) == (0, 1)
+            assert time.monotonic() - began < 2
+            # The other follower's fetch of the batch would end a wait too.
+            time.sleep(0.3)
 
 
 def test_a_mirror_keeps_an_offset_that_is_committed_while_it_looks_up_epochs(cluster, broker):

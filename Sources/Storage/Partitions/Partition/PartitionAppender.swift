@@ -169,7 +169,8 @@ public struct PartitionAppender {
         case .duplicate(let earlier):
             produced.baseOffset = earlier.baseOffset
             produced.logAppendTimeMs = earlier.maxTimestamp
-            if earlier.lastOffset >= hosted.replica.highWatermark, let token {
+            let isStored = level == .leader && earlier.lastOffset < hosted.log.acknowledgeableOffset
+            if !isStored, earlier.lastOffset >= hosted.replica.highWatermark, let token {
                 hosted.replica.wait(for: earlier.lastOffset + 1, token: token, level: level)
                 produced.isWaiting = true
             }
