@@ -103,11 +103,12 @@ extension OffsetTarget {
         for (partition, known) in bounds.sorted(by: { $0.key < $1.key }) {
             let wanted = try wanted(partition, known)
             let to = try destination(partition, known)
+            let keepsPosition = self == .current && to == known.committed
             moves.append(
                 OffsetMove(
                     partition: partition, from: known.committed, to: to, wanted: wanted == to ? nil : wanted,
                     isAfterLastRecord: known.atTime == known.latest,
-                    keptPosition: self == .current ? known.committedPosition : nil))
+                    keptPosition: keepsPosition ? known.committedPosition : nil))
         }
         return moves
     }
