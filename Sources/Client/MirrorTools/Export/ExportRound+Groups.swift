@@ -53,53 +53,61 @@ extension ExportRound {
     private func commit(_ rest: ArraySlice<(group: String, offsets: Offsets)>, completion: @escaping () -> Void) {
         guard let (group, offsets) = rest.first else { return completion() }
         let next = step(ExportTrouble.target) { [self] in commit(rest.dropFirst(), completion: completion) }
-        let refused = { [self] (error: ClientError) in
-            if error.isRetriable { return next(.failure(error)) }
+        commit(offsets, for: group) { [self] result in
+            guard case .failure(let error) = result, !error.isRetriable else { return next(result) }
             noteRefusal(of: group, error)
             next(.success(()))
         }
-        export.target.committedOffsets(of: group) { [self] result in
-            let ledger = export.ledgers[group] ?? OffsetLedger()
-            let now = export.eventLoop.now
-            let due = result.map { present in
-                offsets.filter {
-                    ledger.isDue(
-                        $1.offset, in: $0, present: present[$0]?.offset, renewalMs: ExportRound.renewalMs, now: now)
-                }
-            }
-            switch due {
-            case .failure(let error): refused(error)
-            case .success(let due) where due.isEmpty || exporter.isClosed: next(.success(()))
-            case .success(let due):
-                // A coordinator refuses offsets from outside while the group has a member.
-                setOffsets(of: group, to: due) { [self] result in
-                    var failure: ClientError?
-                    for (partition, offset) in due {
-                        switch result.flatMap({ $0[partition] ?? .success(()) }) {
-                        case .failure(let error): failure = error
-                        case .success:
-                            export.ledgers[group, default: OffsetLedger()].committed(
-                                offset.offset, in: partition, now: now)
-                        }
-                    }
-                    if let failure { refused(failure) } else { next(.success(())) }
-                }
-            }
-        }
     }
 
-    /// Commits translated offsets with the leader epochs that they have at the target.
-    private func setOffsets(
-        of group: String, to offsets: Offsets,
-        completion: @escaping AdminCompletion<[TopicPartition: Result<Void, ClientError>]>
-    ) {
-        let target = export.target
-        let found = orFail(completion) { (positions: LogPositions) in
-            var verified = offsets
+    /// Commits the offsets that are due, with the leader epochs that they have at the target.
+    ///
+    /// What is due is decided again after the search for the epochs. That can take seconds, in which a consumer may commit.
+    private func commit(_ offsets: Offsets, for group: String, completion: @escaping AdminCompletion<Void>) {
+        let confirmed = orFail(completion) { [self] (due: Offsets) in write(due, for: group, completion: completion) }
+        let found = orFail(completion) { [self] (positions: LogPositions) in
+            var verified = offsets.filter { positions[$0.key] != nil }
             for (partition, position) in positions { verified[partition]?.position = position }
-            target.admin.groups.setOffsets(of: group, to: verified, completion: completion)
+            findDue(among: verified, for: group, completion: confirmed)
         }
-        target.positions(at: offsets.mapValues(\.offset), completion: found)
+        let selected = orFail(completion) { [self] (due: Offsets) in
+            guard !due.isEmpty else { return completion(.success(())) }
+            export.target.positions(at: due.mapValues(\.offset), completion: found)
+        }
+        findDue(among: offsets, for: group, completion: selected)
+    }
+
+    /// Compares offsets with those that the group has at the target now. None is due once the export has ended.
+    private func findDue(among offsets: Offsets, for group: String, completion: @escaping AdminCompletion<Offsets>) {
+        let read = orFail(completion) { [self] (present: Offsets) in
+            guard !exporter.isClosed else { return completion(.success([:])) }
+            let ledger = export.ledgers[group] ?? OffsetLedger()
+            let due = offsets.filter { partition, translated in
+                ledger.isDue(
+                    translated.offset, in: partition, present: present[partition]?.offset,
+                    renewalMs: ExportRound.renewalMs, now: export.eventLoop.now)
+            }
+            completion(.success(due))
+        }
+        export.target.committedOffsets(of: group, completion: read)
+    }
+
+    /// A coordinator refuses offsets from outside while the group has a member.
+    private func write(_ offsets: Offsets, for group: String, completion: @escaping AdminCompletion<Void>) {
+        guard !offsets.isEmpty else { return completion(.success(())) }
+        let now = export.eventLoop.now
+        let written = orFail(completion) { [self] (results: [TopicPartition: Result<Void, ClientError>]) in
+            var outcome = Result<Void, ClientError>.success(())
+            for (partition, translated) in offsets {
+                if case .failure(let error)? = results[partition] {
+                    outcome = .failure(error)
+                } else {
+                    export.ledgers[group, default: OffsetLedger()].committed(translated.offset, in: partition, now: now)
+                }
+            }
+            completion(outcome)
+        }
+        export.target.admin.groups.setOffsets(of: group, to: offsets, completion: written)
     }
 
     private func noteRefusal(of group: String, _ error: ClientError) {
