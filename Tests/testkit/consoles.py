@@ -220,7 +220,8 @@ class Console:
     def begin(self, name, values=None):
         """Opens a dialog by its button, and fills it in."""
         self.click(name)
-        expect(self.dialog).to_be_visible()
+        # A record's dialog stays open while the bytes for its editor are loaded, and has labels of the same names.
+        expect(self.page.locator("dialog:not(.drawer)")).to_be_visible()
         self.fill(values or {})
 
     def fill(self, values):

@@ -34,21 +34,24 @@ def paused(broker):
         broker.process.send_signal(signal.SIGCONT)
 
 
+def describe_partition(broker):
+    return call(broker, "Metadata", 8, topics=[{"name": "t"}])["topics"][0]["partitions"][0]
+
+
 def test_a_duplicate_with_acks_1_does_not_wait_for_followers(cluster):
     cluster.heal()
-    node = call(cluster.brokers[0], "Metadata", 8, topics=[{"name": "t"}])["topics"][0]["partitions"][0]["leaderId"]
-    leader, follower = cluster.brokers[node - 1], cluster.brokers[node % 3]
+    node = describe_partition(cluster.brokers[0])["leaderId"]
+    leader = cluster.brokers[node - 1]
+    followers = [broker for broker in cluster.brokers if broker is not leader]
     mirrors.write(leader, "t", "first")
     batch = build_batch([("key", "value")], producer_id=9, producer_epoch=0, sequence=0)
-    request = wire.produce_values("t", {0: batch}) | {"acks": 1}
-    with paused(follower):
+    request = wire.produce_values("t", {0: batch}, acks=1)
+    with paused(followers[0]), paused(followers[1]):
         for _ in range(2):
-            began = time.monotonic()
             row = call(leader, "Produce", 8, **request)["responses"][0]["partitionResponses"][0]
             assert (row["errorCode"], row["baseOffset"]) == (0, 1)
-            assert time.monotonic() - began < 2
-            # The other follower's fetch of the batch would end a wait too.
-            time.sleep(0.3)
+        # A wait for the followers would have ended only with their removal.
+        assert len(describe_partition(leader)["isrNodes"]) == 3
 
 
 def test_a_mirror_keeps_an_offset_that_is_committed_while_it_looks_up_epochs(cluster, broker):

@@ -260,6 +260,7 @@ extension CompactionTests {
         try harness.roll()
         try harness.compact(host: host)
         #expect(asked > 0)
+        harness.settle(harness.log.confirmTimes(now: 10_000))
         let deletion = try #require(
             harness.log.enforceRetention(now: 10_000, highWatermark: harness.log.logEndOffset))
         #expect(deletion.segments.allSatisfy { $0.reason == .time })

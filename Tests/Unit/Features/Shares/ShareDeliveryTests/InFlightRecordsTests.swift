@@ -61,6 +61,19 @@ private struct Queue {
 }
 
 struct InFlightRecordsTests {
+    @Test(arguments: [false, true]) func aLongPauseIsShortenedOnlyInTheOldFormat(storesLongPauses: Bool) throws {
+        var queue = Queue()
+        queue.rules.retryBackoff = 1 << 33
+        queue.rules.deferral.storesLongPauses = storesLongPauses
+        queue.records.adopt(queue.rules.deferral)
+        queue.fetch()
+        queue.acknowledge(.release, [0..<100])
+        queue.pass(1 << 32)
+        #expect(queue.fetch() == [])
+        try queue.restart(after: Int64(Int32.max))
+        #expect(queue.fetch() == (storesLongPauses ? [] : [0..<100]))
+    }
+
     @Test func newRecordsInheritNothingFromLostOnes() throws {
         var queue = Queue()
         queue.fetch()
