@@ -28,6 +28,7 @@ from testkit.backups import (
 from testkit.cli import call, run
 from testkit.clients import Background, create_topic
 from testkit.clusters import Cluster
+from testkit.compression import GZIP
 from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET
 from testkit.pages import run_script_with_servers, shell_blocks
 from testkit.raw import Raw, parse_fetch
@@ -233,6 +234,20 @@ def test_a_trim_by_time_keeps_new_records_without_timestamps(make_broker, backup
     offload(broker)
     call(broker, "topic", "trim", "events", "--before", "1d", "--yes")
     assert values(broker, "events") == ["no timestamp", "old again"]
+
+
+def test_retention_in_the_bucket_keeps_an_unverified_record_without_a_timestamp(make_broker, backup):
+    broker = make_broker(settings=backup.settings | {"martlet.produce.verify.compressed": "false"}).start()
+    create_topic(broker, "events", **TIERED)
+    old = int(time.time() * 1_000) - 3 * DAY_MS
+    # The headers of both batches show only the old timestamp.
+    for records in (["expired", "expired too"], ["old", (None, "no timestamp", -1)]):
+        write_batch(broker, records, timestamp=old, codec=GZIP)
+        offload(broker)
+    configure(broker, f"retention.ms={DAY_MS}")
+    checkpoint(broker)
+    wait_until(lambda: offset(broker, EARLIEST) > 0)
+    assert values(broker, "events") == ["old", "no timestamp"]
 
 
 def test_a_bucket_that_is_away_never_looks_like_an_empty_log(tiered_broker, backup):

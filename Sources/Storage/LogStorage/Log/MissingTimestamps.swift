@@ -29,7 +29,8 @@ extension RecordBatchHeader {
     /// Whether the header alone shows that each record has a timestamp.
     var hasAllTimestamps: Bool {
         if recordCount == 0 { return true }
-        return maxTimestamp >= 0 && (recordCount == 1 || attributes.timestampType == .logAppendTime)
+        let hasOneTimestamp = recordCount == 1 && baseTimestamp == maxTimestamp
+        return maxTimestamp >= 0 && (hasOneTimestamp || attributes.timestampType == .logAppendTime)
     }
 }
 

@@ -105,6 +105,15 @@ struct MissingTimestampTests {
         #expect(!BackupBatches(try harness.bytes(from: 4), hasVerifiedTimestamps: false).lacksTimestamps)
     }
 
+    @Test func aHeaderThatContradictsItselfIsNotBelieved() throws {
+        var bytes = Batch(count: 1, timestamp: -1).bytes
+        try bytes.withUnsafeMutableBytes { memory in
+            try MutableRecordBatchView(memory).apply(TimestampStamp(type: .createTime, maxTimestamp: 5))
+        }
+        try harness.append(bytes)
+        #expect(!expires(at: harness.now))
+    }
+
     @Test func verifiedRecordsAreNotReadAgain() throws {
         try produce([3, 4], compression: .zstd)
         try produce([5, 6], compression: .zstd, verifiesCompressed: false)
