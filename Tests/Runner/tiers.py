@@ -33,8 +33,8 @@ SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
 DAMAGE = "Damage|TornTailTests"
 SCALE = r"^BalancingTests\.RandomClusterTests"
 LONG_SIMULATIONS = (
-    r"^BrokerTests\.(Backup|Cluster|Combined|Deferral|Growth|Transaction)ModelTests|"
-    r"\.(Log|Compaction)ModelTests|EtcdLogRunTests"
+    r"^BrokerTests\.(Backup|Cluster|Combined|Growth|Transaction)ModelTests|"
+    r"\.(Log|Compaction|Deferral)ModelTests|EtcdLogRunTests"
 )
 SINGLE_THREADED = (
     r"ModelTests|DamageTests|CrashTests|ProducerLossTests|LogCommandTests|"
