@@ -12,6 +12,7 @@ from testkit import brokers, secured
 from testkit.cli import Terminal, martlet
 from testkit.paths import BINARY, ROOT
 from testkit.reserved_ports import reserve_port
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
@@ -32,6 +33,7 @@ def test_records_on_a_terminal_are_not_mixed_with_progress(broker, tmp_path):
     with Terminal(*command) as watched, open(tmp_path / "records", "wb") as file:
         with Terminal(*command, output=file) as elsewhere:
             watched.read_until("one\r\n")
+            wait_until(lambda: (tmp_path / "records").read_bytes() == b"one\n")
             # What takes longer than a second shows how far it is, where records do not stand in its way.
             time.sleep(1.1)
             produce(broker, "shown", "two\n")
