@@ -85,8 +85,6 @@ final class OffsetCommitter {
 
     /// Reads a group's offsets in this cluster, and then writes those of the source that are due.
     ///
-    /// They are read again after the search for leader epochs. That can take seconds, in which a consumer may commit.
-    ///
     /// - Parameter completion: gets OFFSET_OUT_OF_RANGE if the group stays ahead of the source in a partition.
     private func commit(
         _ offsets: [Offset], for group: String, of mirror: String, completion: @escaping (ErrorCode) -> Void
@@ -94,13 +92,21 @@ final class OffsetCommitter {
         findDue(among: offsets, for: group, of: mirror, onFailure: completion) { [self] due, wasAhead in
             guard !due.isEmpty else { return completion(wasAhead ? .offsetOutOfRange : .none) }
             findEpochs(of: due) { [self] found in
-                findDue(among: offsets, for: group, of: mirror, onFailure: completion) { [self] stillDue, isAhead in
-                    let partitions = Set(stillDue.map(\.topicPartition))
-                    let remaining = found.filter { partitions.contains($0.source.topicPartition) }
-                    write(remaining, for: group, of: mirror) { error in
-                        completion(error == .none && isAhead ? .offsetOutOfRange : error)
-                    }
-                }
+                writeIfStillDue(found, among: offsets, for: group, of: mirror, completion: completion)
+            }
+        }
+    }
+
+    /// The search for leader epochs can take seconds, in which a consumer may commit. So its offsets are read again.
+    private func writeIfStillDue(
+        _ found: [LocalOffset], among offsets: [Offset], for group: String, of mirror: String,
+        completion: @escaping (ErrorCode) -> Void
+    ) {
+        findDue(among: offsets, for: group, of: mirror, onFailure: completion) { [self] due, isAhead in
+            let partitions = Set(due.map(\.topicPartition))
+            let remaining = found.filter { partitions.contains($0.source.topicPartition) }
+            write(remaining, for: group, of: mirror) { error in
+                completion(error == .none && isAhead ? .offsetOutOfRange : error)
             }
         }
     }

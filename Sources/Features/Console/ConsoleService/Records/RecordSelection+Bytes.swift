@@ -24,29 +24,48 @@ extension RecordSelection {
     private static let maximumPartitionsWithEpochs = RecordQuery.maximumPartitions / 2
 
     func encoded(at level: FormatLevel) -> [UInt8] {
-        let hasVersion = level.hasVersionedCursors
-        let hasEpochs = ranges.count <= Self.maximumPartitionsWithEpochs
+        level.hasVersionedCursors ? encodedWithVersion : encodedInFirstFormat
+    }
+
+    private var hasRoomForEpochs: Bool { ranges.count <= Self.maximumPartitionsWithEpochs }
+
+    private var nonEmptyRanges: [(key: TopicPartition, value: Range<Int64>)] {
+        ranges.sorted { $0.key < $1.key }.filter { !$0.value.isEmpty }
+    }
+
+    private var encodedWithVersion: [UInt8] {
         var writer = ByteWriter()
-        if hasVersion {
-            writer.write(Self.version)
-            writer.write(hasEpochs)
+        writer.write(Self.version)
+        writer.write(hasRoomForEpochs)
+        writeTopic(into: &writer)
+        for (partition, range) in nonEmptyRanges {
+            write(range, of: partition, into: &writer)
+            if hasRoomForEpochs { writer.writeVarint(leaderEpochs[partition] ?? -1) }
         }
+        return writer.bytes
+    }
+
+    private var encodedInFirstFormat: [UInt8] {
+        var writer = ByteWriter()
+        writeTopic(into: &writer)
+        for (partition, range) in nonEmptyRanges {
+            let epoch = Int64(leaderEpochs[partition] ?? -1)
+            if hasRoomForEpochs, epoch >= 0 { write(epoch..<epoch, of: partition, into: &writer) }
+            write(range, of: partition, into: &writer)
+        }
+        return writer.bytes
+    }
+
+    private func writeTopic(into writer: inout ByteWriter) {
         writer.write(topicID)
         writer.writeVarint(Int32(unavailable.count))
         for partition in unavailable { writer.writeVarint(partition) }
-        for (partition, range) in ranges.sorted(by: { $0.key < $1.key }) where !range.isEmpty {
-            let leaderEpoch = leaderEpochs[partition] ?? -1
-            if hasEpochs, !hasVersion, leaderEpoch >= 0 {
-                writer.writeVarint(partition.partition)
-                writer.writeVarlong(Int64(leaderEpoch))
-                writer.writeVarlong(0)
-            }
-            writer.writeVarint(partition.partition)
-            writer.writeVarlong(range.lowerBound)
-            writer.writeVarlong(range.upperBound == .max ? Self.unbounded : range.upperBound - range.lowerBound)
-            if hasEpochs, hasVersion { writer.writeVarint(leaderEpoch) }
-        }
-        return writer.bytes
+    }
+
+    private func write(_ range: Range<Int64>, of partition: TopicPartition, into writer: inout ByteWriter) {
+        writer.writeVarint(partition.partition)
+        writer.writeVarlong(range.lowerBound)
+        writer.writeVarlong(range.upperBound == .max ? Self.unbounded : range.upperBound - range.lowerBound)
     }
 
     /// Reads what `encoded` has written; nil if it is malformed. An event's id is not signed, so this may be anything.

@@ -54,19 +54,20 @@ final class DeadLetterWriter {
         let attempt = DeadLetterAttempt(partition: partition, letters: letters, topic: topic, users: clearance.users) {
             [self] outcome in
             switch outcome {
-            case .written(let offsets, let wereDeleted): finish(offsets, wereDeleted: wereDeleted, in: partition)
+            case .written(let offsets, let lacksOriginals):
+                finish(offsets, lacksOriginals: lacksOriginals, in: partition)
             case .failed(let reason): backOff(because: reason, in: partition)
             }
         }
         attempt.start()
     }
 
-    private func finish(_ offsets: [Int64], wereDeleted: Bool, in partition: SharePartition) {
+    private func finish(_ offsets: [Int64], lacksOriginals: Bool, in partition: SharePartition) {
         state = .idle
         problem = nil
         partition.changeRecords { records in
             for offset in offsets { records.archive(offset..<offset + 1) }
-            if wereDeleted { records.countDeleted(Int64(offsets.count)) }
+            if lacksOriginals { records.countDeleted(Int64(offsets.count)) }
         }
     }
 
@@ -87,8 +88,8 @@ final class DeadLetterWriter {
 /// One attempt to write one batch of dead letters. Its methods are in the order of its steps.
 private struct DeadLetterAttempt {
     enum Outcome {
-        /// `wereDeleted` says that the log no longer had the records, so the letters have no copies.
-        case written(offsets: [Int64], wereDeleted: Bool)
+        /// If the log no longer had the originals, then the letters have no copies.
+        case written(offsets: [Int64], lacksOriginals: Bool)
         case failed(String)
     }
 
@@ -159,13 +160,13 @@ private struct DeadLetterAttempt {
         let limits = DeadLetters.Limits(
             copiesRecords: partition.rules.copiesRecords, maxMessageBytes: largestBatch,
             segmentBytes: entry.configuration.segmentBytes, requestBytes: environment.settings.maximumRequestBytes)
-        let wereDeleted = originals.isEmpty && letters.firstOffset < partition.hosted.log.logStartOffset
+        let lacksOriginals = originals.isEmpty && letters.firstOffset < partition.hosted.log.logStartOffset
         let timestamp = environment.loop.wallTime.timestamp
         environment.loop.run(
             on: environment.writer.pool,
             job: { [letters] in letters.batch(from: originals, below: end, limits: limits, timestamp: timestamp) }
         ) { batch in
-            send(batch, to: destination, wereDeleted: wereDeleted)
+            send(batch, to: destination, lacksOriginals: lacksOriginals)
         }
     }
 
@@ -174,14 +175,14 @@ private struct DeadLetterAttempt {
         DeadLetterClearance(for: partition, topic: topic).problemOfAllRecords()
     }
 
-    private func send(_ batch: DeadLetters.Batch, to key: TopicIDPartition, wereDeleted: Bool) {
+    private func send(_ batch: DeadLetters.Batch, to key: TopicIDPartition, lacksOriginals: Bool) {
         if let problem = checkClearanceAgain() { return completion(.failed(problem)) }
         environment.deadLetterQuotas.charge(bytes: batch.bytes.count, to: users)
         let offsets = batch.offsets
         environment.router.send(.appendDeadLetters, group: partition.group, partition: key, payload: batch.bytes) {
             result in
             if result.errorCode == .none || PlantedBug.failedDeadLetterTakenForWritten.isOn {
-                completion(.written(offsets: offsets, wereDeleted: wereDeleted))
+                completion(.written(offsets: offsets, lacksOriginals: lacksOriginals))
             } else {
                 completion(.failed("\(topic)-\(key.partition): \(result.errorCode)"))
             }
