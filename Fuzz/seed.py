@@ -234,7 +234,7 @@ def write_ahead_logs(seeds):
 
 def bucket_objects(seeds):
     """The fields of each kept object, behind the byte that chooses its format."""
-    choices = {b"MRTM\1": 0, b"MRTM\0": 1, b"MRTP\0": 2, b"MRTI\0": 3}
+    choices = {b"MRTM\1": 0, b"MRTM\0": 1, b"MRTP\0": 2, b"MRTI\0": 3, b"MRTM\2": 4}
     for files in archives(FIXTURES / "buckets"):
         for content in files.values():
             # A pack has several manifests.

@@ -10,14 +10,15 @@ enum BucketObjects {
     private static let key = BucketLayout.identity(of: StoreID(1))
 
     static func run(_ input: inout FuzzInput) {
-        let choice = input.byte() % 4
+        let choice = input.byte() % 5
         let fields = input.rest
         func framed(as format: ObjectFormat) -> [UInt8] { format.encode { $0.write(fields) } }
         switch choice {
-        case 0: readManifest(framed(as: .manifest))
+        case 0: readManifest(framed(as: .manifestAtLevelZero))
         case 1: readManifest(framed(as: ObjectFormat(signature: ObjectFormat.manifest.signature, version: 0)))
         case 2: readPoint(framed(as: .point))
-        default: readIdentity(framed(as: .identity))
+        case 3: readIdentity(framed(as: .identity))
+        default: readManifest(framed(as: .manifest))
         }
     }
 
@@ -25,7 +26,8 @@ enum BucketObjects {
         guard case .success(let manifest) = Manifest.decode(bytes, of: key) else { return }
         if let summary = manifest.summary {
             require(LogSummary.decode(summary.encoded)?.encoded == summary.encoded, "a summary changed")
-            require((try? Manifest.decode(manifest.encoded, of: key).get()) == manifest, "a manifest changed")
+            require(
+                (try? Manifest.decode(manifest.encoded(at: .newest), of: key).get()) == manifest, "a manifest changed")
         }
         for entry in manifest.entries {
             _ = entry.abortsLocation

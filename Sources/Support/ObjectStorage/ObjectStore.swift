@@ -37,10 +37,13 @@ public struct ListedObject: Sendable, Hashable {
     public var key: ObjectKey
     /// In bytes.
     public var size: Int
+    /// When it was written, in milliseconds since 1970 by the store's clock; nil if the store does not say.
+    public var lastModified: Int64?
 
-    public init(key: ObjectKey, size: Int) {
+    public init(key: ObjectKey, size: Int, lastModified: Int64? = nil) {
         self.key = key
         self.size = size
+        self.lastModified = lastModified
     }
 }
 

@@ -113,9 +113,12 @@ public final class ObjectStoreProbe {
                 completion(result.requiring("the range has other bytes than were written") { $0 == expected })
             }
         case .list:
-            let expected = ListedObject(key: sample.key, size: sample.bytes.count)
+            let isSample = { [sample] (object: ListedObject) in
+                object.key == sample.key && object.size == sample.bytes.count
+            }
             store.list(below: Self.prefix) { result in
-                completion(result.requiring("the listing lacks the object just written") { $0.contains(expected) })
+                completion(
+                    result.requiring("the listing lacks the object just written") { $0.contains(where: isSample) })
             }
         case .delete:
             store.delete(sample.key, completion: completion)

@@ -34,6 +34,7 @@ from testkit.pages import run_script_with_servers, shell_blocks
 from testkit.raw import Raw, parse_fetch
 from testkit.record_batches import build_batch
 from testkit.reserved_ports import reserve_port
+from testkit.selection import need
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -248,6 +249,40 @@ def test_retention_in_the_bucket_keeps_an_unverified_record_without_a_timestamp(
     checkpoint(broker)
     wait_until(lambda: offset(broker, EARLIEST) > 0)
     assert values(broker, "events") == ["old", "no timestamp"]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("deletion", ["retention at level 0", "retention", "trim"])
+def test_the_ages_that_the_earlier_version_has_uploaded_are_not_believed(make_broker, backup, deletion):
+    broker = make_broker(settings=backup.settings | QUICK_CLEANING)
+    broker.binary = need("EARLIER_MARTLET")
+    create_topic(broker.start(), "events", **TIERED)
+    old = int(time.time() * 1_000) - 3 * DAY_MS
+    for _ in range(2):
+        write_batch(broker, ["expired", (None, "expired too", -1)], timestamp=old)
+        offload(broker)
+    for path in backup.folder.glob("*/data/*"):
+        os.utime(path, (old / 1_000, old / 1_000))
+    write_batch(broker, ["old", (None, "no timestamp", -1)], timestamp=old)
+    offload(broker)
+    del broker.binary
+    broker.restart_after_kill()
+    write_batch(broker, ["old, on the disk"], timestamp=old)
+    if deletion != "retention at level 0":
+        call(broker, "cluster", "set-features", "martlet.format.version=1")
+
+    if deletion == "trim":
+        call(broker, "topic", "trim", "events", "--before", "1d", "--yes")
+    else:
+        configure(broker, f"retention.ms={DAY_MS}")
+        let_a_second_pass(broker)
+
+    def has_deleted():
+        checkpoint(broker)
+        return offset(broker, EARLIEST) > 0
+
+    wait_until(has_deleted)
+    assert values(broker, "events") == ["old", "no timestamp", "old, on the disk"]
 
 
 def test_a_bucket_that_is_away_never_looks_like_an_empty_log(tiered_broker, backup):

@@ -5,6 +5,7 @@
 /// | 0 | These are the formats of commit 27d7e6c9. |
 /// | 1 | The authors of a group's settings (`SettingAuthorRecord`). |
 /// | | The brokers' defaults of retention, in version 1 of a restore point. |
+/// | | Whether the age of an extent is verified, in version 2 of a manifest. |
 /// | | Pauses of more than 2³¹ ms in the state of a share partition. |
 /// | | A broker's protections and whether it has a bucket, in version 2 of its registration. |
 /// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |

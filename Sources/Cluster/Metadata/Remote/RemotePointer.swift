@@ -70,7 +70,7 @@ public struct RemotePointer: Sendable, Equatable {
     /// which the disk would have to have all records. It is false if `offsets` is empty.
     public var isTiered = false
     /// For a tiered partition, no record has a larger timestamp than this. Milliseconds since 1970, or -1.
-    /// Records without timestamps count with the time of their upload, so that they do not look expired.
+    /// A record without a timestamp may have been written later.
     public var maxTimestamp: Int64 = -1
 
     /// The pointer of a partition of which nothing was uploaded yet.

@@ -99,10 +99,18 @@ extension Segment {
     ) throws(ReadFailure) {
         if hasVerifiedTimestamps(below: end) || firstOffsetWithoutTimestamp != nil { return }
         if mode == .cached { throw .needsDisk }
+        let start = verifiedTimestampsEnd
         try repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
             try segment.verifyTimestamps(below: end, location, mode)
         }
-        // Compaction or damage may have left offsets without records at the end.
+        // The walk has stepped over damaged batches. Their age is unknown, and another replica can still repair them.
+        let walked = start..<max(firstOffsetWithoutTimestamp ?? end, start)
+        let skipped = damage.map(\.offsets).filter { $0.overlaps(walked) }
+        if let firstSkipped = skipped.map(\.lowerBound).min() {
+            verifiedTimestampsEnd = max(firstSkipped, start)
+            firstOffsetWithoutTimestamp = verifiedTimestampsEnd
+        }
+        // Compaction may have left offsets without records at the end.
         if firstOffsetWithoutTimestamp == nil, writtenSize == size {
             verifiedTimestampsEnd = max(verifiedTimestampsEnd, min(end, nextOffset))
         }

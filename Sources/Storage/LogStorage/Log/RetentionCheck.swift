@@ -56,11 +56,13 @@ struct RetentionCheck {
     /// 1. Today's records have left the disk.
     /// 2. A producer loads records with the timestamps of last year.
     /// 3. Their segment expires at once, and the log's start passes today's records.
+    ///
+    /// Records in the bucket that have no timestamp were written before this segment's last write.
     private func isExpired(_ segment: Segment) -> Bool {
         let limit = configuration.retentionMs
         guard isOlder(segment.retentionTimestamp, than: limit), segment.isNewestTimeConfirmed else { return false }
         guard hasOlderRecords, let tier else { return true }
-        return isOlder(tier.maxTimestamp, than: limit)
+        return isOlder(max(tier.maxTimestamp, segment.lastModified), than: limit)
     }
 
     /// A segment waits until the metadata on this disk says that the bucket has it. Otherwise:

@@ -29,7 +29,7 @@ struct Segment: Sendable {
     var maxTimestampOffset: Int64 = -1
     /// False while `maxTimestamp` and its offset come from the time index and were not compared with the batches.
     var isNewestTimeConfirmed = true
-    /// The base offset of the first batch that is known to lack a timestamp.
+    /// The base offset of the first batch that is known to lack a timestamp, or that is too damaged to tell.
     var firstOffsetWithoutTimestamp: Int64?
     /// Each record below this offset is known to have a timestamp.
     var verifiedTimestampsEnd: Int64

@@ -1,7 +1,7 @@
 /// The part of a tiered log that is in the bucket (KIP-405). The disk may have some of these records too.
 public struct RemoteTier: Sendable, Equatable {
     public let offsets: Range<Int64>
-    /// No record there has a larger timestamp. Those without one count with the time of their upload. Milliseconds since 1970.
+    /// No record there has a larger timestamp. One without a timestamp may be newer. Milliseconds since 1970.
     public let maxTimestamp: Int64
     /// The end of `offsets` according to the metadata on this broker's own disk, which may be a moment behind.
     public let durableEnd: Int64

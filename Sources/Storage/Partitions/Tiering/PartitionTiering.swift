@@ -142,9 +142,11 @@ extension PartitionTiering {
         let timestamp = bound.timestamp
         let query =
             bound.usesWriteTimes ? log.firstOffset(notOlderThan: timestamp) : log.offset(forTimestamp: timestamp)
+        // The tier's largest timestamp does not cover the records that have none.
+        let lowestUsefulMaximum = bound.usesWriteTimes ? Int64.min : timestamp
         // The disk comes first. Whatever leaves it meanwhile is in the pointer that the search of the bucket then takes.
         searchDisk(query, failed: completion) { local in
-            searchBucket(for: .firstRecord(bound), reaching: timestamp) { remote in
+            searchBucket(for: .firstRecord(bound), reaching: lowestUsefulMaximum) { remote in
                 completion(remote.map { $0 ?? local })
             }
         }

@@ -113,7 +113,7 @@ struct DirectoryBucket: Sendable {
             if status.isDirectory {
                 try collect(below: key, after: lastListed, into: &objects)
             } else if isAfterLastListed {
-                objects.append(ListedObject(key: key, size: Int(status.size)))
+                objects.append(ListedObject(key: key, size: Int(status.size), lastModified: status.modified))
             }
         }
     }

@@ -1,5 +1,6 @@
 import MartletHTTPClient
 import MartletObjectStorage
+import MartletPlainText
 import MartletTextFormats
 
 /// Reads the responses of Amazon S3's REST API, without I/O.
@@ -64,7 +65,9 @@ enum S3Response {
                 throw .unexpectedResponse("the listing has a key outside the requested prefix")
             }
             let relativeName = String(decoding: fullName.dropFirst(storePrefix.utf8.count), as: UTF8.self)
-            if let key = ObjectKey(validating: relativeName) { objects.append(ListedObject(key: key, size: size)) }
+            guard let key = ObjectKey(validating: relativeName) else { continue }
+            let lastModified = entry["LastModified"].flatMap { Instant.milliseconds($0.text) }
+            objects.append(ListedObject(key: key, size: size, lastModified: lastModified))
         }
         return ObjectPage(objects: objects, continuation: try continuation(of: result))
     }

@@ -254,15 +254,14 @@ extension CompactionTests {
         var asked = 0
         host.onInstall = { [harness] in
             asked += 1
-            #expect(harness.log.enforceRetention(now: .distantFuture, highWatermark: harness.log.logEndOffset) == nil)
+            #expect(harness.enforceRetention(now: .distantFuture, highWatermark: harness.log.logEndOffset) == nil)
         }
         try harness.append([Keyed("k0", "2"), Keyed("k1", "2")], KeyedOptions(timestamp: 10))
         try harness.roll()
         try harness.compact(host: host)
         #expect(asked > 0)
-        harness.settle(harness.log.confirmTimes(now: 10_000))
         let deletion = try #require(
-            harness.log.enforceRetention(now: 10_000, highWatermark: harness.log.logEndOffset))
+            harness.enforceRetention(now: 10_000, highWatermark: harness.log.logEndOffset))
         #expect(deletion.segments.allSatisfy { $0.reason == .time })
         #expect(harness.log.logStartOffset > 0)
     }

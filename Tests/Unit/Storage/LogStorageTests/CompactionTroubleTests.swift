@@ -228,7 +228,7 @@ struct CompactionTroubleTests {
         harness.log.closeIdleFiles()
         #expect(try committed(harness) == before)
         #expect(try harness.compact() == nil)
-        #expect(harness.log.enforceRetention(now: .distantFuture, highWatermark: harness.log.logEndOffset) == nil)
+        #expect(harness.enforceRetention(now: .distantFuture, highWatermark: harness.log.logEndOffset) == nil)
         try harness.reopen(cleanly: true)
         #expect(harness.events.contains(.swapCompleted(baseOffset: 0)))
         #expect(try committed(harness) == before)

@@ -34,8 +34,7 @@ struct MissingTimestampTests {
     }
 
     private func expires(at now: WallTime) -> Bool {
-        harness.settle(harness.log.confirmTimes(now: now))
-        return harness.log.enforceRetention(now: now, highWatermark: harness.log.logEndOffset) != nil
+        harness.enforceRetention(now: now, highWatermark: harness.log.logEndOffset) != nil
     }
 
     @Test(arguments: segments, [false, true])
@@ -59,6 +58,17 @@ struct MissingTimestampTests {
             harness.settle(harness.log.firstOffset(notOlderThan: harness.now.timestamp - Self.hour)))
         #expect(timestamps.firstIndex(of: -1) == Int(found.offset))
         #expect(harness.settle(harness.log.firstOffset(notOlderThan: harness.now.timestamp + Self.hour)) == nil)
+    }
+
+    @Test func theAgeOfADamagedBatchIsUnknown() throws {
+        try append([5, 6, 7, 8], thenReopening: true)
+        var content = try harness.content(firstLog)
+        let positions = try content.withUnsafeBytes(batchPositions)
+        content[positions[2] - 10] ^= 1
+        try harness.replace(firstLog, with: content)
+        #expect(!expires(at: harness.now))
+        #expect(harness.settle(harness.log.firstOffset(notOlderThan: 9))?.offset == 1)
+        #expect(expires(at: harness.now + .milliseconds(2 * Self.hour)))
     }
 
     /// Verifies and appends one batch of tombstones, as for a produce.

@@ -142,7 +142,7 @@ struct ProducerTests {
             disk.crash(using: &generator), "/t-0", configuration: .small, afterCrashWith: end)
         #expect(second.log.activeProducers.map(\.id) == [5])
         second.log.deleteRecords(before: second.log.logEndOffset - 1)
-        try #require(second.log.enforceRetention(now: second.now, highWatermark: end)).rename()
+        try #require(second.enforceRetention(now: second.now, highWatermark: end)).rename()
 
         let third = try LogHarness(
             try #require(second.fileSystem as? SimulatedFileSystem).kill(), "/t-0", configuration: .small,

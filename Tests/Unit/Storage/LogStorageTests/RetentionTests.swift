@@ -36,14 +36,14 @@ struct RetentionTests {
         configure {
             $0.retentionMs = -1; $0.retentionBytes = size - 1
         }
-        #expect(harness.log.enforceRetention(now: 0, highWatermark: 100) == nil)
+        #expect(harness.enforceRetention(now: 0, highWatermark: 100) == nil)
         configure { $0.retentionBytes = 8000 }
-        let deletion = try #require(harness.log.enforceRetention(now: 0, highWatermark: 100))
+        let deletion = try #require(harness.enforceRetention(now: 0, highWatermark: 100))
         #expect(deletion.segments.allSatisfy { $0.reason == .size })
         #expect(harness.log.segmentCount == segments - deletion.segments.count)
         #expect(harness.log.size >= 8000 && harness.log.size - 4096 < 8000)
         #expect(harness.log.logStartOffset == deletion.segments.last?.nextOffset)
-        #expect(harness.log.enforceRetention(now: 0, highWatermark: 100) == nil)
+        #expect(harness.enforceRetention(now: 0, highWatermark: 100) == nil)
         guard case .offsetOutOfRange = harness.read(from: 0) else { Issue.record("read what is gone"); return }
         #expect(try harness.offsets(from: harness.log.logStartOffset).first?.lowerBound == harness.log.logStartOffset)
     }
@@ -52,8 +52,8 @@ struct RetentionTests {
         try fill(100)
         let segments = harness.log.segmentCount
         configure { $0.retentionMs = 500 }
-        #expect(harness.log.enforceRetention(now: 700, highWatermark: 5) == nil)
-        let deletion = try #require(harness.log.enforceRetention(now: 1000, highWatermark: 100))
+        #expect(harness.enforceRetention(now: 700, highWatermark: 5) == nil)
+        let deletion = try #require(harness.enforceRetention(now: 1000, highWatermark: 100))
         #expect(deletion.segments.allSatisfy { $0.reason == .time })
         let start = harness.log.logStartOffset
         // Records of before 500 are too old; the segment that holds 500 stays.
@@ -69,7 +69,7 @@ struct RetentionTests {
             try harness.append(Batch(timestamp: Int64(index * 10), valueSize: 100, producer: (1, 0, Int32(index))))
         }
         harness.log.deleteRecords(before: 100)
-        let deletion = try #require(harness.log.enforceRetention(now: 0, highWatermark: 100))
+        let deletion = try #require(harness.enforceRetention(now: 0, highWatermark: 100))
         disk.capacity = disk.usedBytes
         try deletion.rename()
         try deletion.remove()
@@ -83,7 +83,7 @@ struct RetentionTests {
         configure {
             $0.retentionMs = -1; $0.retentionBytes = 8000
         }
-        let deletion = try #require(harness.log.enforceRetention(now: 0, highWatermark: 100))
+        let deletion = try #require(harness.enforceRetention(now: 0, highWatermark: 100))
         #expect(deletion.delayMs == 60_000)
         try deletion.rename()
         #expect(try names(".log").count == harness.log.segmentCount)
@@ -104,7 +104,7 @@ struct RetentionTests {
     @Test func aLogOfWhichAllIsOldKeepsItsEnd() throws {
         try fill(100)
         configure { $0.retentionMs = 500 }
-        let deletion = try #require(harness.log.enforceRetention(now: 1_000_000, highWatermark: 100))
+        let deletion = try #require(harness.enforceRetention(now: 1_000_000, highWatermark: 100))
         #expect(harness.log.logStartOffset == 100 && harness.log.logEndOffset == 100)
         #expect(harness.log.size == 0)
         try deletion.rename()
@@ -113,7 +113,7 @@ struct RetentionTests {
         try harness.reopen(cleanly: false)
         #expect(harness.log.logStartOffset == 100 && harness.log.logEndOffset == 100)
         #expect(try harness.append(Batch(timestamp: 2_000_000)).baseOffset == 100)
-        #expect(harness.log.enforceRetention(now: 2_000_000, highWatermark: 101) == nil)
+        #expect(harness.enforceRetention(now: 2_000_000, highWatermark: 101) == nil)
     }
 
     /// A retry of what was acknowledged is recognised after `kill -9`, though neither its records nor a sync came after.
@@ -126,7 +126,7 @@ struct RetentionTests {
         }
         configure { $0.retentionMs = byTime ? 500 : -1 }
         if !byTime { harness.log.deleteRecords(before: 100) }
-        let deletion = try #require(harness.log.enforceRetention(now: 1_000_000, highWatermark: 100))
+        let deletion = try #require(harness.enforceRetention(now: 1_000_000, highWatermark: 100))
         #expect(harness.log.size == 0)
         try deletion.rename()
         try harness.reopen(cleanly: false, recoveryPoint: recoveryPoint)
@@ -144,7 +144,7 @@ struct RetentionTests {
         #expect(!harness.log.deleteRecords(before: 101))
         #expect(harness.log.deleteRecords(before: 55))
         #expect(harness.log.logStartOffset == 55)
-        let deletion = try #require(harness.log.enforceRetention(now: .distantFuture, highWatermark: 100))
+        let deletion = try #require(harness.enforceRetention(now: .distantFuture, highWatermark: 100))
         #expect(deletion.segments.allSatisfy { $0.reason == .startOffset && $0.nextOffset <= 55 })
         #expect(harness.log.logStartOffset == 55)
         #expect(harness.log.firstSegmentOffset <= 55 && harness.log.firstSegmentOffset > 0)
@@ -159,9 +159,9 @@ struct RetentionTests {
         configure {
             $0.cleanupPolicy = .compact; $0.retentionBytes = 0; $0.retentionMs = 0
         }
-        #expect(harness.log.enforceRetention(now: .distantFuture, highWatermark: 100) == nil)
+        #expect(harness.enforceRetention(now: .distantFuture, highWatermark: 100) == nil)
         configure { $0.cleanupPolicy = [.compact, .delete] }
-        #expect(harness.log.enforceRetention(now: .distantFuture, highWatermark: 100) != nil)
+        #expect(harness.enforceRetention(now: .distantFuture, highWatermark: 100) != nil)
     }
 
     @Test func leaderEpochsGoWithTheirRecords() throws {
@@ -189,7 +189,7 @@ struct RetentionTests {
         }
         harness.configuration.retentionMs = 100
         harness.log.configure(harness.configuration)
-        let deletion = try #require(harness.log.enforceRetention(now: 100_000, highWatermark: 100))
+        let deletion = try #require(harness.enforceRetention(now: 100_000, highWatermark: 100))
         try deletion.rename()
         try deletion.remove()
         guard case .ready(.offsetOutOfRange) = harness.log.finish(job.run()) else {

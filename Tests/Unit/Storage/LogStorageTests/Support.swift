@@ -97,6 +97,12 @@ final class LogHarness {
                 atLeastOneBatch: atLeastOneBatch))
     }
 
+    /// Confirms the segments' times first, as a partition does. Without that, an old segment may stay.
+    func enforceRetention(now: WallTime, highWatermark: Int64) -> SegmentDeletion? {
+        settle(log.confirmTimes(now: now))
+        return log.enforceRetention(now: now, highWatermark: highWatermark)
+    }
+
     /// Runs the jobs that a question needs.
     func settle<Value>(_ response: LogQueryResult<Value>) -> Value {
         var response = response

@@ -39,9 +39,9 @@ import Testing
     @Test(arguments: [true, false])
     func aSegmentLeavesTheDiskOnlyWhenTheBucketHasAllOfIt(stopsCleanly: Bool) throws {
         leader.log.setTier(tier(0..<5))
-        #expect(leader.log.enforceRetention(now: leader.now, highWatermark: 10) == nil)
+        #expect(leader.enforceRetention(now: leader.now, highWatermark: 10) == nil)
         leader.log.setTier(tier(0..<10))
-        let deletion = try #require(leader.log.enforceRetention(now: leader.now, highWatermark: 10))
+        let deletion = try #require(leader.enforceRetention(now: leader.now, highWatermark: 10))
         #expect(deletion.segments.map(\.reason) == [.localRetention])
         try deletion.rename()
         checkKnowsOfRemoteRecords(leader.log)
@@ -52,6 +52,17 @@ import Testing
         #expect(leader.log.logStartOffset == 3)
         leader.log.setTier(nil)
         #expect(leader.log.logStartOffset == 10)
+    }
+
+    @Test func oldTimestampsInANewSegmentDoNotExpireTheTier() throws {
+        let oldTier = RemoteTier(offsets: 0..<10, maxTimestamp: 5, durableEnd: 10)
+        leader.log.setTier(oldTier)
+        try #require(leader.enforceRetention(now: leader.now, highWatermark: 10)).rename()
+        leader.configuration.retentionMs = 1_000
+        leader.log.configure(leader.configuration)
+        try leader.append(Batch(count: 1, timestamp: 6), leaderEpoch: 2)
+        #expect(leader.enforceRetention(now: leader.now, highWatermark: 11) == nil)
+        #expect(leader.enforceRetention(now: leader.now + .seconds(2), highWatermark: 11) != nil)
     }
 
     @Test(arguments: [(cleanedOffset: 0, localStart: 5), (cleanedOffset: 10, localStart: 10)] as [(Int64, Int64)])
@@ -65,7 +76,7 @@ import Testing
         }
         replica.log.cleanedOffset = cleanedOffset
         replica.log.setTier(tier(0..<15))
-        _ = replica.log.enforceRetention(now: replica.now, highWatermark: 15)
+        _ = replica.enforceRetention(now: replica.now, highWatermark: 15)
         #expect(replica.log.localStartOffset == localStart)
     }
 

@@ -31,7 +31,8 @@ import Testing
             #expect(throws: ObjectStoreError.noSuchObject) { try bucket(on: disk).get(key, range: nil) }
             return nil
         }
-        #expect(listed == [ListedObject(key: key, size: content.count)])
+        #expect(listed.map(\.key) == [key])
+        #expect(listed.map(\.size) == [content.count])
         return try bucket(on: disk).get(key, range: nil)
     }
 

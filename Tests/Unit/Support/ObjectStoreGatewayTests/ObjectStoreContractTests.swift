@@ -201,7 +201,13 @@ private final class ContractStory {
         steps.append { [store] next in
             store.list(below: ObjectKey(prefix)) { result in
                 let sorted = result.map { $0.sorted { $0.key.description < $1.key.description } }
-                #expect(sorted == .success(expected), "list \(prefix)")
+                let withoutTimes = sorted.map { objects in objects.map { ListedObject(key: $0.key, size: $0.size) } }
+                #expect(withoutTimes == .success(expected), "list \(prefix)")
+                // The model has no wall clock.
+                if case .success(let objects) = result, !(store is BucketModel) {
+                    let anHourAgo = Int64(Date().timeIntervalSince1970 - 3_600) * 1_000
+                    #expect(objects.allSatisfy { ($0.lastModified ?? 0) > anHourAgo }, "list \(prefix)")
+                }
                 next()
             }
         }

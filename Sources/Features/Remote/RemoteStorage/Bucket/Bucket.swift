@@ -11,12 +11,14 @@ public final class Bucket {
     let environment: any RemoteEnvironment
     /// For records and manifests, but not for restore points.
     public let uploadLimit: RateLimit
+    let uploadTimes: UploadTimes
     private let store: RetryingStore
 
     public init(_ store: any ObjectStore, environment: any RemoteEnvironment) {
         self.environment = environment
         uploadLimit = RateLimit(environment: environment)
         self.store = RetryingStore(store, environment: environment)
+        uploadTimes = UploadTimes(of: self.store, environment: environment)
     }
 
     public var statistics: BucketStatistics { store.statistics }

@@ -22,6 +22,10 @@ struct EntryIndex: Sendable, Equatable {
     /// The time from which `retention.ms` counts: `maxTimestamp`, or that of the upload if a batch has no timestamp.
     /// A page has that of its first extent.
     var retentionTimestamp: Int64 = 0
+    /// Whether an extent's `retentionTimestamp` is known to cover its records without a timestamp. Commit 27d7e6c9
+    /// overlooked them beside records that have one. A manifest of version 1 does not say which build has uploaded an
+    /// extent, so `UploadTimes` has to supply the age.
+    var isAgeVerified = false
     /// Each transaction that begins before this offset has its marker in this entry or in an earlier one.
     var lastStableOffset: Int64 = 0
     /// How many aborted transactions have their markers here. An extent's object lists them right after its batches, in
@@ -83,9 +87,10 @@ extension EntryIndex {
     private static let largestCount = Int(Int32.max)
 
     /// - Parameter endOffset: that of the entry.
-    func encode(endOffset: Int64, into writer: inout ByteWriter) {
+    func encode(endOffset: Int64, version: UInt8, into writer: inout ByteWriter) {
         writer.writeVarlong(maxTimestamp)
         writer.writeVarlong(retentionTimestamp &- maxTimestamp)
+        if version >= 2 { writer.write(isAgeVerified) }
         writer.writeVarlong(endOffset &- lastStableOffset)
         writer.writeVarlong(Int64(abortCount))
         if abortCount > 0 { writer.write(abortsChecksum) }
@@ -98,10 +103,16 @@ extension EntryIndex {
         }
     }
 
-    init(endOffset: Int64, from cursor: inout ByteCursor) throws(DecodeError) {
+    init(endOffset: Int64, version: UInt8, from cursor: inout ByteCursor) throws(DecodeError) {
         let largestTimestamp = try cursor.varlong()
         maxTimestamp = largestTimestamp
         retentionTimestamp = largestTimestamp &+ (try cursor.varlong())
+        if version >= 2 {
+            isAgeVerified = try cursor.bool()
+        } else {
+            // If no record has a timestamp, then every build has stored the time of the upload.
+            isAgeVerified = largestTimestamp < 0
+        }
         lastStableOffset = endOffset &- (try cursor.varlong())
         abortCount = try Self.count(from: &cursor)
         if abortCount > 0 { abortsChecksum = try cursor.uint32() }

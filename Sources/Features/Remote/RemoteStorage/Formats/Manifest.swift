@@ -110,12 +110,13 @@ struct Manifest: Sendable, Equatable {
 // MARK: - Stored form
 
 extension Manifest {
-    var encoded: [UInt8] {
-        ObjectFormat.manifest.encode { writer in
+    func encoded(at level: FormatLevel) -> [UInt8] {
+        let format: ObjectFormat = level == .zero ? .manifestAtLevelZero : .manifest
+        return format.encode { writer in
             writer.writeVarlong(copiedCleanedOffset)
             writer.writeVarlong(copyRound)
             writer.writeUnsignedVarint(UInt32(entries.count))
-            for entry in entries { entry.encode(into: &writer) }
+            for entry in entries { entry.encode(version: format.version, into: &writer) }
             writer.writeUnsignedVarint(UInt32(encodedSummary.count))
             encodedSummary.withUnsafeBytes { writer.write($0) }
         }
@@ -140,7 +141,7 @@ extension Manifest {
 }
 
 extension ManifestEntry {
-    fileprivate func encode(into writer: inout ByteWriter) {
+    fileprivate func encode(version: UInt8, into writer: inout ByteWriter) {
         writer.write(kind.rawValue)
         writer.writeOffsets(offsets)
         writer.writeVarint(lastEpoch.rawValue)
@@ -148,7 +149,7 @@ extension ManifestEntry {
         writer.writeVarlong(size)
         location.object.encode(into: &writer)
         location.encodeBytes(into: &writer)
-        index.encode(endOffset: offsets.upperBound, into: &writer)
+        index.encode(endOffset: offsets.upperBound, version: version, into: &writer)
     }
 
     fileprivate init(from cursor: inout ByteCursor, version: UInt8) throws(DecodeError) {
@@ -161,7 +162,7 @@ extension ManifestEntry {
         size = try cursor.naturalNumber()
         location = try ObjectRange(in: try RemoteObjectID(from: &cursor), from: &cursor)
         guard version >= 1 else { return }
-        index = try EntryIndex(endOffset: offsets.upperBound, from: &cursor)
+        index = try EntryIndex(endOffset: offsets.upperBound, version: version, from: &cursor)
         let indexedSize = index.blocks.reduce(0) { $0 &+ $1.size }
         guard index.blocks.isEmpty || indexedSize == location.bytes.count else { throw .invalidLength }
         // The aborted transactions follow these bytes, and the calculation of their end must not overflow.

@@ -5,7 +5,8 @@ import MartletRecords
 /// The frame of everything but records: a signature of four letters, a version, the fields, and a CRC-32C of all that.
 struct ObjectFormat {
     static let identity = ObjectFormat(signature: "MRTI", version: 0)
-    static let manifest = ObjectFormat(signature: "MRTM", version: 1)
+    static let manifest = ObjectFormat(signature: "MRTM", version: 2)
+    static let manifestAtLevelZero = ObjectFormat(signature: "MRTM", version: 1)
     static let point = ObjectFormat(signature: "MRTP", version: 1)
     static let pointWithoutDefaults = ObjectFormat(signature: "MRTP", version: 0)
 

@@ -196,8 +196,9 @@ extension RemoteLogReader {
                 return completion(.failure(.other("too many searches by time are waiting for the bucket")))
             }
             switch search {
-            case .firstRecord(let bound): findRecord(within: bound, in: pointer, from: start, completion: completion)
-            case .maxTimestamp: findMaxTimestamp(in: pointer, from: start, completion: completion)
+            case .firstRecord(let bound):
+                findRecord(within: bound, in: pointer, from: start, deadline: deadline, completion: completion)
+            case .maxTimestamp: findMaxTimestamp(in: pointer, from: start, deadline: deadline, completion: completion)
             case .approximateTimestamp: findApproximateTimestamp(in: pointer, at: start, completion: completion)
             }
         }
@@ -214,11 +215,14 @@ extension RemoteLogReader {
 
     /// The largest timestamp of an entry or a block may be that of a deleted record. The search then goes on behind it.
     private func findRecord(
-        within bound: TimestampBound, in pointer: RemotePointer, from start: Int64,
+        within bound: TimestampBound, in pointer: RemotePointer, from start: Int64, deadline: MonotonicTime,
         completion: @escaping SearchCompletion
     ) {
+        guard bucket.environment.now < deadline else {
+            return completion(.failure(.other("the search by time has timed out at offset \(start)")))
+        }
         let goOn = { [self] (offset: Int64) in
-            findRecord(within: bound, in: pointer, from: offset, completion: completion)
+            findRecord(within: bound, in: pointer, from: offset, deadline: deadline, completion: completion)
         }
         let searchBlock = { [self] (block: BlockLocation) in
             let read = orFail(completion) { (bytes: [UInt8]) in
@@ -227,7 +231,7 @@ extension RemoteLogReader {
             }
             readBatches(of: block, completion: read)
         }
-        let read = orFail(completion) { [self] (entries: ArraySlice<ManifestEntry>) in
+        let read = orFail(completion) { [self] (entries: [ManifestEntry]) in
             guard let entry = entries.first(where: bound.mayMatch(entry:)) else { return completion(.success(nil)) }
             let expanded = orFail(completion) { (extents: [ManifestEntry]) in
                 let blocks = extents.filter(bound.mayMatch(entry:)).flatMap(\.blockLocations)
@@ -237,18 +241,29 @@ extension RemoteLogReader {
                 }
                 searchBlock(block)
             }
-            expand([entry], completion: expanded)
+            expand([entry], completion: verifyingAges(for: bound, then: expanded))
         }
-        readEntries(of: pointer, from: start, completion: read)
+        readEntries(of: pointer, from: start, completion: verifyingAges(for: bound, then: read))
+    }
+
+    /// Passes entries on with verified ages, if the search depends on these.
+    private func verifyingAges<Entries: Sequence<ManifestEntry>>(
+        for bound: TimestampBound, then next: @escaping RemoteCompletion<[ManifestEntry]>
+    ) -> RemoteCompletion<Entries> {
+        orFail(next) { [bucket] (entries: Entries) in
+            guard bound.usesWriteTimes else { return next(.success(Array(entries))) }
+            bucket.uploadTimes.verify(Array(entries), completion: next)
+        }
     }
 
     /// The indexes have the largest timestamp of everything but the first block, which may begin with deleted records.
-    private func findMaxTimestamp(in pointer: RemotePointer, from start: Int64, completion: @escaping SearchCompletion)
-    {
+    private func findMaxTimestamp(
+        in pointer: RemotePointer, from start: Int64, deadline: MonotonicTime, completion: @escaping SearchCompletion
+    ) {
         let find = { [self] (largest: Int64) in
             guard largest >= 0 else { return completion(.success(nil)) }
             let bound = TimestampBound(timestamp: largest, usesWriteTimes: false)
-            findRecord(within: bound, in: pointer, from: start, completion: completion)
+            findRecord(within: bound, in: pointer, from: start, deadline: deadline, completion: completion)
         }
         let read = orFail(completion) { [self] (entries: ArraySlice<ManifestEntry>) in
             guard let firstEntry = entries.first else { return completion(.success(nil)) }

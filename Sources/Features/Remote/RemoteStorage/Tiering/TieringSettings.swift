@@ -27,20 +27,30 @@ extension TieringSettings {
         self.isCopyingDisabled = isCopyingDisabled
     }
 
-    /// The oldest entries of a manifest that retention does not keep. If the last of them is a page, that is true only of
-    /// some of its extents: it has to be replaced by them, and the question repeated.
-    func expiredEntries(of manifest: Manifest, now: WallTime) -> ArraySlice<ManifestEntry> {
+    /// What retention has decided about the oldest entries of a manifest.
+    struct Expiry {
+        /// The end of the extents that are deleted; nil if none is.
+        var endOffset: Int64?
+        /// The next entry, if the manifest does not suffice for a decision: a page, or an extent whose age is not verified.
+        var undecided: ManifestEntry?
+    }
+
+    func expiry(of manifest: Manifest, now: WallTime) -> Expiry {
         var surplus = retentionBytes.map { manifest.size - $0 } ?? -1
-        var count = 0
+        var expiry = Expiry()
         for entry in manifest.entries {
             // The sizes within a page are not known. Its download is worthwhile once a full extent could be deleted.
             let firstExtentSize = entry.kind == .page ? Int64(ExtentContent.largest) : entry.size
-            guard isExpired(entry, now: now) || surplus >= firstExtentSize else { break }
-            count += 1
+            let isSurplus = surplus >= firstExtentSize
+            guard isSurplus || isExpired(entry, now: now) else { break }
+            guard entry.kind != .page, isSurplus || entry.index.isAgeVerified else {
+                expiry.undecided = entry
+                break
+            }
+            expiry.endOffset = entry.offsets.upperBound
             surplus -= entry.size
-            if entry.kind == .page { break }
         }
-        return manifest.entries.prefix(count)
+        return expiry
     }
 
     private func isExpired(_ entry: ManifestEntry, now: WallTime) -> Bool {

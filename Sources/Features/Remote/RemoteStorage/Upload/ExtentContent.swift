@@ -90,6 +90,7 @@ struct ExtentContent {
         index.lastStableOffset = summary.firstUnstableOffset ?? offsets.upperBound
         let hasAllTimestamps = index.maxTimestamp >= 0 && !lacksTimestamps
         index.retentionTimestamp = hasAllTimestamps ? index.maxTimestamp : max(index.maxTimestamp, now.timestamp)
+        index.isAgeVerified = true
     }
 
     /// Takes over what is known of the extents with the same records, which a merge replaces.
@@ -97,6 +98,7 @@ struct ExtentContent {
         setAborts(aborted)
         index.lastStableOffset = extents.last?.index.lastStableOffset ?? 0
         index.retentionTimestamp = extents.map(\.index.retentionTimestamp).max() ?? 0
+        index.isAgeVerified = extents.allSatisfy(\.index.isAgeVerified)
     }
 
     private mutating func setAborts(_ aborted: [AbortedTransaction]) {

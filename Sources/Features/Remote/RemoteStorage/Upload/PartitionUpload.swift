@@ -92,20 +92,21 @@ final class PartitionUpload {
 
     /// Removes the extents of a tiered partition that retention does not keep. The replicas then raise their logs' starts.
     ///
-    /// - Returns: a page with such extents. `replacePage` has to follow, and then another call.
+    /// - Returns: the entry at which retention is undecided. After `replaceEntries`, another call gets further.
     func enforceRetention(now: WallTime) -> ManifestEntry? {
         guard previous.isTiered, let manifest, let settings = cut.tiering else { return nil }
-        let expired = settings.expiredEntries(of: manifest, now: now)
-        if let lastExtent = expired.last(where: { $0.kind != .page }) {
-            target = lastExtent.offsets.upperBound..<target.upperBound
-            self.manifest?.removeRecords(before: target.lowerBound)
+        let expiry = settings.expiry(of: manifest, now: now)
+        if let endOffset = expiry.endOffset {
+            target = endOffset..<target.upperBound
+            self.manifest?.removeRecords(before: endOffset)
         }
-        return expired.last?.kind == .page ? expired.last : nil
+        return expiry.undecided
     }
 
-    func replacePage(by extents: [ManifestEntry]) {
-        let isReplaced = manifest?.replaceRecords(with: extents)
-        precondition(isReplaced == true, "a page has the offsets of its extents")
+    /// Puts entries in the place of those with the same offsets.
+    func replaceEntries(with entries: [ManifestEntry]) {
+        let isReplaced = manifest?.replaceRecords(with: entries)
+        precondition(isReplaced == true, "the manifest has the offsets of these entries")
     }
 
     // MARK: New records
@@ -165,8 +166,7 @@ final class PartitionUpload {
         let entry = ManifestEntry(
             kind: .page, offsets: offsets, lastEpoch: last.lastEpoch, hasGaps: extents.contains(where: \.hasGaps),
             size: page.size, location: location, index: EntryIndex(ofPage: extents))
-        let isReplaced = manifest?.replaceRecords(with: [entry])
-        precondition(isReplaced == true, "a page has the offsets of its extents")
+        replaceEntries(with: [entry])
     }
 
     /// Whether the partition gets a new pointer.
@@ -199,11 +199,9 @@ final class PartitionUpload {
         next.manifest = location
         next.isTiered = isTiered
         if isTiered {
+            // Replicas with commit 27d7e6c9 rely on the upload times in this value.
             let timestamps = manifest?.entries.map { max($0.index.maxTimestamp, $0.index.retentionTimestamp) }
             next.maxTimestamp = timestamps?.max() ?? -1
-            // The index of a page does not show when its later extents without timestamps were uploaded.
-            let hasPages = manifest?.entries.contains { $0.kind == .page } ?? false
-            if hasPages { next.maxTimestamp = max(next.maxTimestamp, previous.maxTimestamp) }
         }
         return PointerCommit(
             partition: partition.key, leaderEpoch: partition.leaderEpoch, previous: previous, next: next,

@@ -19,6 +19,7 @@ final class RoundUpload {
 
     private let uploads: [PartitionUpload]
     private let writer: ObjectWriter
+    private let formatLevel: FormatLevel
     private let deadline: MonotonicTime
     private let logs: any LeaderLogs
     private let metadata: any MetadataChannel
@@ -36,11 +37,13 @@ final class RoundUpload {
 
     /// - Parameter deadline: no further manifest is loaded and no further extent is read after this time.
     init(
-        _ uploads: [PartitionUpload], writer: ObjectWriter, deadline: MonotonicTime, logs: any LeaderLogs,
-        metadata: any MetadataChannel, cache: ManifestCache, completion: @escaping RemoteCompletion<Void>
+        _ uploads: [PartitionUpload], writer: ObjectWriter, formatLevel: FormatLevel, deadline: MonotonicTime,
+        logs: any LeaderLogs, metadata: any MetadataChannel, cache: ManifestCache,
+        completion: @escaping RemoteCompletion<Void>
     ) {
         self.uploads = uploads
         self.writer = writer
+        self.formatLevel = formatLevel
         self.deadline = deadline
         self.logs = logs
         self.metadata = metadata
@@ -95,13 +98,26 @@ final class RoundUpload {
     }
 
     private func enforceRetention(of upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
-        guard let page = upload.enforceRetention(now: writer.bucket.environment.expiryTime), !isTimeUp else {
-            return done(.success(()))
+        let bucket = writer.bucket
+        while let undecided = upload.enforceRetention(now: bucket.environment.expiryTime), !isTimeUp {
+            if undecided.kind == .page { return enforceRetention(of: upload, within: undecided, done: done) }
+            guard let verified = bucket.uploadTimes.verified(undecided) else {
+                // A listing can take longer than a round. The uploads must not wait for it, so a later round decides.
+                bucket.uploadTimes.prefetch(for: undecided)
+                break
+            }
+            upload.replaceEntries(with: [verified])
         }
+        done(.success(()))
+    }
+
+    private func enforceRetention(
+        of upload: PartitionUpload, within page: ManifestEntry, done: @escaping RemoteCompletion<Void>
+    ) {
         writer.bucket.readExtents(ofPage: page) { [self] result in
             switch result {
             case .success(let extents):
-                upload.replacePage(by: extents)
+                upload.replaceEntries(with: extents)
                 enforceRetention(of: upload, done: done)
             case .failure(let error) where error.isDamage:
                 problems.append((upload.partition.key, error))
@@ -188,13 +204,13 @@ final class RoundUpload {
                 upload.replaceByPage(extents, at: location)
                 writeManifest(of: upload, done: done)
             }
-            return writer.write(Manifest(entries: extents).encoded, completion: written)
+            return writer.write(Manifest(entries: extents).encoded(at: formatLevel), completion: written)
         }
         guard let manifest = upload.manifest, !manifest.entries.isEmpty else {
             commits.append((upload.commit(manifestAt: nil), Manifest()))
             return done(.success(()))
         }
-        manifestPacks.add(manifest.encoded) { [self] result in
+        manifestPacks.add(manifest.encoded(at: formatLevel)) { [self] result in
             done(result.map { commits.append((upload.commit(manifestAt: $0), manifest)) })
         }
     }

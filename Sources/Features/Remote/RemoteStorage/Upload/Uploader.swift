@@ -56,8 +56,8 @@ public final class Uploader {
         }
         let upload = RoundUpload(
             uploads, writer: ObjectWriter(bucket: bucket, store: store.id, round: round.number),
-            deadline: bucket.environment.now + .milliseconds(timeLimitMs), logs: logs, metadata: metadata, cache: cache,
-            completion: finish)
+            formatLevel: image.formatLevel, deadline: bucket.environment.now + .milliseconds(timeLimitMs), logs: logs,
+            metadata: metadata, cache: cache, completion: finish)
         running = upload
         // Pointers must never refer to objects in another bucket than the one that the other brokers read.
         bucket.readIdentity(of: store.id, completion: orFail(finish) { _ in upload.run() })

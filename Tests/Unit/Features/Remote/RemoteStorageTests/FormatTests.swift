@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletMetadata
 import MartletObjectStorage
 import MartletTestSupport
@@ -23,7 +24,7 @@ import Testing
     }
 
     @Test func objectsComeBackAsTheyWere() throws {
-        #expect(try Manifest.decode(manifest.encoded, of: key).get() == manifest)
+        #expect(try Manifest.decode(manifest.encoded(at: .newest), of: key).get() == manifest)
         #expect(try StoreIdentity.decode(identity.encoded, of: key).get() == identity)
         let decoded = try RestorePoint.decode(point.encoded, of: key).get()
         #expect(decoded.name == point.name)
@@ -44,7 +45,7 @@ import Testing
         var entry = Samples.entry(2..<9, .packedExtent, size: 10)
         entry.index = EntryIndex(
             blocks: [EntryIndex.Block(endOffset: 9, size: 10, checksum: 8, maxTimestamp: 20)], maxTimestamp: 20,
-            retentionTimestamp: 20, lastStableOffset: 6, abortCount: 1, abortsChecksum: 9)
+            retentionTimestamp: 20, isAgeVerified: true, lastStableOffset: 6, abortCount: 1, abortsChecksum: 9)
         return entry
     }
 
@@ -58,14 +59,27 @@ import Testing
         return bytes
     }
 
-    @Test func theFormatOfAManifestIsFixed() {
-        var expected = manifestUpToIndex(version: 1)
-        expected += [40, 0, 6, 2, 0, 0, 0, 9]  // the two timestamps, unstable offsets, aborts, their checksum
+    @Test(arguments: [FormatLevel.zero, .one])
+    func theFormatOfAManifestIsFixed(level: FormatLevel) {
+        var expected = manifestUpToIndex(version: level == .zero ? 1 : 2)
+        expected += [40, 0]  // the two timestamps
+        if level == .one { expected += [1] }  // the age is verified
+        expected += [6, 2, 0, 0, 0, 9]  // unstable offsets, aborts, their checksum
         expected += [1, 0, 20, 0, 0, 0, 8, 0]  // blocks; offsets after it, size, checksum, timestamp
         expected += [2, 0xAB, 0xCD]  // summary
         var manifest = Manifest(entries: [Self.indexedEntry])
         manifest.encodedSummary = [0xAB, 0xCD]
-        #expect(manifest.encoded == withChecksum(expected))
+        #expect(manifest.encoded(at: level) == withChecksum(expected))
+    }
+
+    @Test(arguments: [FormatLevel.zero, .one])
+    func theAgeOfAnExtentOfLevel0DoesNotDeleteIt(level: FormatLevel) throws {
+        let stored = try Manifest.decode(Manifest(entries: [Self.indexedEntry]).encoded(at: level), of: key).get()
+        let now = WallTime(timestamp: 1_000)
+        let expiry = TieringSettings(retentionMs: 100).expiry(of: stored, now: now)
+        #expect(expiry.endOffset == (level == .zero ? nil : 9))
+        #expect(expiry.undecided == (level == .zero ? stored.entries[0] : nil))
+        #expect(TieringSettings(retentionBytes: 0).expiry(of: stored, now: now).endOffset == 9)
     }
 
     @Test func aManifestOfVersion0IsReadWithoutASummary() throws {
@@ -75,7 +89,7 @@ import Testing
     }
 
     @Test func everyChangedOrMissingByteIsDamage() {
-        let bytes = manifest.encoded
+        let bytes = manifest.encoded(at: .newest)
         let damage = Result<Manifest, RemoteError>.failure(.damaged(key, reason: "is corrupt"))
         for position in bytes.indices {
             var changed = bytes
@@ -87,8 +101,8 @@ import Testing
 
     /// A leader replaces a damaged manifest. It must not do that to one that it merely cannot read.
     @Test func aLaterVersionIsNoDamage() {
-        var content = manifest.encoded.dropLast(4)
-        content[4] = 2
+        var content = manifest.encoded(at: .newest).dropLast(4)
+        content[4] = ObjectFormat.manifest.version + 1
         let error = #expect(throws: RemoteError.self) { try Manifest.decode(withChecksum(content), of: key).get() }
         #expect(error?.isDamage == false)
     }
@@ -97,7 +111,8 @@ import Testing
         var generator = TestSettings.generator()
         var refusals = 0
         for _ in TestSettings.cases(0..<20_000, quick: 1_000) {
-            var content = [manifest.encoded, identity.encoded, point.encoded].randomElement(using: &generator)!
+            var content = [manifest.encoded(at: .newest), identity.encoded, point.encoded].randomElement(
+                using: &generator)!
                 .dropLast(4)
             let position = Int.random(in: 5..<content.count, using: &generator)
             let length = Int.random(in: 1...9, using: &generator)
@@ -105,7 +120,7 @@ import Testing
             content.replaceSubrange(position...position, with: repeatElement(byte, count: length))
             let bytes = withChecksum(content)
             let readings: [[UInt8]?] = [
-                try? Manifest.decode(bytes, of: key).get().encoded,
+                try? Manifest.decode(bytes, of: key).get().encoded(at: .newest),
                 try? StoreIdentity.decode(bytes, of: key).get().encoded,
                 try? RestorePoint.decode(bytes, of: key).get().encoded,
             ]
