@@ -87,17 +87,18 @@ class Server:
     def __init__(self, name, broker, share=1):
         self.name, self.broker, self.share = name, broker, share
         create_topics(broker, "t", partitions=PARTITIONS)
-        self.connection = producing.Connection(broker.port)
         self.groups = 0
 
     def pairs(self, is_group, partitions, connections):
+        connection = producing.Connection(self.broker.port)
         content = b""
         for _ in range(connections):
             self.groups += 1
             group = f"group-{self.groups}"
-            wait_for_coordinator(self.connection, group)
-            generation, member = become_member(self.connection, group) if is_group else (-1, "")
+            wait_for_coordinator(connection, group)
+            generation, member = become_member(connection, group) if is_group else (-1, "")
             content += commit(group, generation, member, partitions) + committed(partitions)
+        connection.close()
         return content
 
     def measure(self, folder, cell, scale):

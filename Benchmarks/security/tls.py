@@ -63,6 +63,9 @@ class Server:
         connection = producing.Connection(self.broker.port)
         connection.socket = self.context.wrap_socket(connection.socket)
         assert connection.socket.version() == "TLSv1.3" and not connection.socket.session_reused
+        # Martlet closes a connection that makes no request in its first 30 s, and Kafka can take longer to start.
+        connection.socket.sendall(wire.frame("ApiVersions", 0, {}, client="load"))
+        connection.read_frame()
         return connection
 
     def produce(self, count, frame=None):
@@ -88,10 +91,7 @@ class Server:
 
     def handshake(self, count):
         def one(_):
-            connection = self.connect()
-            connection.socket.sendall(wire.frame("ApiVersions", 0, {}, client="load"))
-            connection.read_frame()
-            connection.socket.close()
+            self.connect().socket.close()
 
         with ThreadPoolExecutor(IN_FLIGHT) as pool:
             list(pool.map(one, range(count)))
