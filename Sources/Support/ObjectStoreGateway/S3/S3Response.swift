@@ -142,6 +142,9 @@ enum S3Response {
         case "RequestTimeout", "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch", "OperationAborted":
             // The body was damaged or slow on its way, or the request conflicts with a concurrent one.
             return .unavailable("\(error)")
+        case "ExistingObjectIsDirectory":
+            // VersityGW 1.8.0 responds so to an upload if a concurrent deletion has just removed an empty parent folder.
+            return .unavailable("\(error)")
         case "SlowDown", "Throttling", "ThrottlingException", "KMS.ThrottlingException":
             return .unavailable("\(error)")
         case nil:

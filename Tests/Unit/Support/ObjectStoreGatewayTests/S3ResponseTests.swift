@@ -125,6 +125,7 @@ import Testing
             (failure(503, code: "SlowDown"), .unavailable("503 SlowDown")),
             (response(502, "<html>Bad Gateway</html>"), .unavailable("HTTP status 502")),
             (failure(400, code: "BadDigest"), .unavailable("400 BadDigest")),
+            (failure(409, code: "ExistingObjectIsDirectory"), .unavailable("409 ExistingObjectIsDirectory")),
             (failure(501, code: "NotImplemented"), .refused("501 NotImplemented")),
             (failure(400, code: "ExpiredToken"), .invalidCredentials("400 ExpiredToken")),
             (failure(403, code: "RequestTimeTooSkewed"), .clockSkew),
