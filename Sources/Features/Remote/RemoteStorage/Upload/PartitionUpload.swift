@@ -202,6 +202,9 @@ final class PartitionUpload {
             // Replicas with commit 27d7e6c9 rely on the upload times in this value.
             let timestamps = manifest?.entries.map { max($0.index.maxTimestamp, $0.index.retentionTimestamp) }
             next.maxTimestamp = timestamps?.max() ?? -1
+            // The index of a page does not show when its later extents without timestamps were uploaded.
+            let hasPages = manifest?.entries.contains { $0.kind == .page } ?? false
+            if hasPages { next.maxTimestamp = max(next.maxTimestamp, previous.maxTimestamp) }
         }
         return PointerCommit(
             partition: partition.key, leaderEpoch: partition.leaderEpoch, previous: previous, next: next,
