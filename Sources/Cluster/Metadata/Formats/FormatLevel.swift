@@ -16,8 +16,9 @@
 public enum FormatLevel: Int16, Comparable, Sendable {
     case zero = 0
     case one = 1
+    case two = 2
 
-    public static let newest = FormatLevel.one
+    public static let newest = FormatLevel.two
 
     /// The name and the levels of the feature, for registrations, ApiVersions and UpdateFeatures.
     public static let feature = SupportedFeature(name: "martlet.format.version", minimum: 0, maximum: newest.rawValue)
