@@ -134,6 +134,7 @@ extension PlantedBug {
         case .acceptAcknowledgedBeforeStored, .archivingRecordsNotStored: [.interruptedQueues]
         case .compactedRangeAppended, .restoreWithoutPin, .leaderIgnoresPointer, .recoveryLeavesTransactionsOpen:
             [.backup]
+        case .missingSegmentMovesStart, .outdatedEpochsBelieved, .repairMixesCompactions: [.cluster]
         case .cutWithoutFreeze: [.delayedCuts]
         case .pointerCommittedBelowFence: [.stalledUploads]
         case .logStartTakenFromFirstSegment, .laterAbortsNotGathered, .restartForgetsTransactions: [.tiering]

@@ -117,6 +117,10 @@ public enum PlantedBug: CaseIterable, Sendable {
     case restoreWithoutPin
     case leaderIgnoresPointer
     case recoveryLeavesTransactionsOpen
+    // Damaged copies
+    case missingSegmentMovesStart
+    case outdatedEpochsBelieved
+    case repairMixesCompactions
     // Tiered storage
     case logStartTakenFromFirstSegment
     case shareSkipsRemoteRecords

@@ -55,6 +55,19 @@ extension ShardRemoteLogs: RemoteLogs {
         cache.block(at: offset, of: partition.key, pointer: pointer, localStartOffset: partition.log.localStartOffset)
     }
 
+    func downloadBatches(
+        at offset: Int64, of partition: HostedPartition, pointer: RemotePointer, completion: @escaping ([UInt8]) -> Void
+    ) {
+        service.callReader { reader, reply in
+            reader.readBlock(at: offset, of: pointer, completion: reply)
+        } completion: { [self] (result: Result<[UInt8], RemoteError>) in
+            if case .failure(let error) = result {
+                warn("a repair cannot read the bucket", of: partition, because: error)
+            }
+            completion((try? result.get()) ?? [])
+        }
+    }
+
     func downloadSummary(
         of partition: HostedPartition, at pointer: RemotePointer, completion: @escaping (LogSummary?) -> Void
     ) {

@@ -3,17 +3,16 @@ import MartletBytes
 import MartletCollections
 import MartletKafkaConnections
 import MartletKafkaProtocol
-import MartletLogStorage
 import MartletLogging
 import MartletMetadata
 import MartletPartitions
 import MartletReplication
 import MartletRuntime
 
-/// Fetches from other replicas the records that are corrupt in the logs of one shard, for one partition at a time.
+/// Runs the repairs of one shard, for one partition at a time, and fetches their records from other replicas.
 ///
 /// It fetches as a consumer, which followers serve too: so a leader is repaired like any replica, and gets only
-/// committed records. A *round* tries each other replica once.
+/// committed records. A *round* tries each other copy once.
 final class RepairManager {
     /// After this many failed rounds, readers get an error for the corrupt records. The rounds continue, less often.
     private static let quickRounds = 10
@@ -30,7 +29,8 @@ final class RepairManager {
     private var failedRounds: [ObjectIdentifier: Int] = [:]
     /// The partitions whose next round is due. That of the first one is under way.
     private var due: Deque<HostedPartition> = []
-    private var connection: BrokerConnection?
+    /// Those of the round that is under way.
+    private var connections: [NodeID: BrokerConnection] = [:]
     private var hasEnded = false
 
     init(_ loop: any ClientLoop, node: NodeID, listeners: InterBrokerListeners) {
@@ -39,9 +39,9 @@ final class RepairManager {
         self.listeners = listeners
     }
 
-    /// Repairs all known damage of a partition, if it has other replicas.
+    /// Repairs all known damage of a partition, if it has other copies.
     func add(_ partition: HostedPartition) {
-        guard failedRounds[ObjectIdentifier(partition)] == nil, !others(of: partition).isEmpty else { return }
+        guard failedRounds[ObjectIdentifier(partition)] == nil, canRepair(partition) else { return }
         failedRounds[ObjectIdentifier(partition)] = 0
         partition.repair.setExpected(true)
         schedule(partition, after: .zero)
@@ -50,7 +50,12 @@ final class RepairManager {
     /// Ends all repairs, because the broker stops.
     func end() {
         hasEnded = true
-        connection?.shut()
+        closeConnections()
+    }
+
+    private func canRepair(_ partition: HostedPartition) -> Bool {
+        guard !partition.replica.isClosed, !hasEnded else { return false }
+        return partition.repair.isPossibleAlone || !others(of: partition).isEmpty
     }
 
     private func others(of partition: HostedPartition) -> [NodeID] {
@@ -70,10 +75,12 @@ final class RepairManager {
     }
 
     private func beginRound() {
-        guard let partition = due.first else { return }
+        guard let partition = due.first, !hasEnded else { return }
         let brokers = others(of: partition).compactMap { image.brokers[$0] }.filter { !$0.isFenced }
-        let addresses = brokers.compactMap(listeners.address)
-        requestRepair(addresses[...], for: partition) { [self] isRepaired in
+        let replicas = brokers.compactMap { source(on: $0, for: partition) }
+        let failures = failedRounds[ObjectIdentifier(partition), default: 0]
+        partition.repair.attempt(from: replicas, failures: failures) { [self] isRepaired in
+            closeConnections()
             endRound(of: partition, isRepaired: isRepaired)
             _ = due.popFirst()
             beginRound()
@@ -82,7 +89,7 @@ final class RepairManager {
 
     private func endRound(of partition: HostedPartition, isRepaired: Bool) {
         let key = ObjectIdentifier(partition)
-        guard !partition.replica.isClosed, !partition.log.corruptOffsets.isEmpty else {
+        guard partition.repair.isNeeded, canRepair(partition) else {
             failedRounds[key] = nil
             partition.repair.setExpected(false)
             return
@@ -94,7 +101,7 @@ final class RepairManager {
         partition.repair.setExpected(isExpected)
         if failed == RepairManager.quickRounds {
             Logger(label: "replication").error(
-                "corrupt records cannot be repaired yet: no other reachable replica has them, or the disk has no space",
+                "corrupt records cannot be repaired yet: no other reachable copy has them, or the disk has no space",
                 metadata: ["topic": "\(partition.id.topic)", "partition": .init(partition.id.partition)])
         }
         let backoff = isExpected ? RepairManager.quickBackoff : RepairManager.slowBackoff
@@ -104,43 +111,30 @@ final class RepairManager {
 
     // MARK: Fetching
 
-    /// Tries one broker after the other for the first corrupt range, until the log has it.
-    private func requestRepair(
-        _ brokers: ArraySlice<BrokerAddress>, for partition: HostedPartition, completion: @escaping (Bool) -> Void
-    ) {
-        guard !partition.replica.isClosed, !hasEnded, let broker = brokers.first,
-            let repair = SegmentRepair(partition.log)
-        else {
-            completion(false)
-            return
-        }
-        connection = BrokerConnection(
-            endpoint: broker, loop: loop, configuration: .init(clientId: "broker-\(node)-repair"), seed: 0)
-        fetchRecords(repair, of: partition) { [self] isRepaired in
-            connection.take()?.shut()
-            if isRepaired {
-                completion(true)
-            } else {
-                requestRepair(brokers.dropFirst(), for: partition, completion: completion)
+    private func source(on broker: BrokerImage, for partition: HostedPartition) -> RepairSource? {
+        guard let address = listeners.address(of: broker) else { return nil }
+        return RepairSource(name: "another replica") { [self] offset, completion in
+            guard !hasEnded else { return }
+            let wanted = FetchPartition(
+                index: partition.id.partition, fetchOffset: offset, partitionMaxBytes: RepairManager.fetchBytes)
+            let deadline = loop.now + RepairManager.timeout
+            connection(to: broker.id, at: address).fetch(partition.key, wanted: wanted, deadline: deadline) {
+                [self] header, batches in
+                if !hasEnded { completion(batches, header.highWatermark) }
             }
         }
     }
 
-    private func fetchRecords(
-        _ repair: SegmentRepair, of partition: HostedPartition, completion: @escaping (Bool) -> Void
-    ) {
-        let wanted = FetchPartition(
-            index: partition.id.partition, fetchOffset: repair.nextOffset, partitionMaxBytes: RepairManager.fetchBytes)
-        let deadline = loop.now + RepairManager.timeout
-        connection?.fetch(partition.follower.key, wanted: wanted, deadline: deadline) { [self] _, records in
-            guard !hasEnded else { return }
-            partition.repair.append(records, into: repair) { [self] progress in
-                switch progress {
-                case nil: completion(false)
-                case let progress? where progress.isComplete: completion(true)
-                case let progress?: fetchRecords(progress, of: partition, completion: completion)
-                }
-            }
-        }
+    private func connection(to broker: NodeID, at address: BrokerAddress) -> BrokerConnection {
+        if let open = connections[broker] { return open }
+        let connection = BrokerConnection(
+            endpoint: address, loop: loop, configuration: .init(clientId: "broker-\(node)-repair"), seed: 0)
+        connections[broker] = connection
+        return connection
+    }
+
+    private func closeConnections() {
+        for connection in connections.values { connection.shut() }
+        connections = [:]
     }
 }

@@ -94,12 +94,13 @@ extension Log {
 
     private func compactionLimits(lastStableOffset: Int64, now: WallTime) -> CompactionLimits {
         let unreleased = PlantedBug.compactionBeforeRelease.isOn ? nil : syncState.writeAhead.unreleased
+        let firstUndecided = firstUndecidedOffset(from: localStartOffset)
         let lagMs = configuration.minCompactionLagMs
         // The end is exclusive. A record that is exactly as old as the lag may be compacted.
         let endTimestamp = lagMs > 0 ? max(now.timestamp, 0) - lagMs + 1 : nil
         return CompactionLimits(
             firstDirtyOffset: firstDirtyOffset,
-            endOffset: min(lastStableOffset, syncedOffset, unreleased?.lowerBound ?? .max),
+            endOffset: min(lastStableOffset, syncedOffset, unreleased?.lowerBound ?? .max, firstUndecided ?? .max),
             endTimestamp: endTimestamp)
     }
 

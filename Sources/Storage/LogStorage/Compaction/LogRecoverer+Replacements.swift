@@ -1,12 +1,16 @@
 import MartletFiles
 import MartletRecords
 
-/// Completes or withdraws what an interrupted compaction has left.
+/// Completes or withdraws what an interrupted compaction or a repair has left.
 extension LogRecoverer {
     /// Removes replacements whose log file never got its `.swap` name, and completes the others. Returns the files that
     /// are there afterwards.
     mutating func recoverReplacements() throws(ReadFailure) -> LogInventory {
         let inventory = try LogInventory(location)
+        if inventory.hasSegmentSwap {
+            try disk { () throws(FileError) in try SegmentSwap.complete(in: location, segments: inventory.segments) }
+            hasChanged = true
+        }
         for base in inventory.withdrawnReplacements {
             try disk { () throws(FileError) in try SegmentReplacement.remove(base, location) }
             events.append(.leftoverRemoved(name: LogFiles.name(base, .log) + LogFiles.cleanedSuffix))

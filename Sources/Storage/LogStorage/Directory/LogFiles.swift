@@ -21,6 +21,14 @@ enum LogFiles {
     static let cutSuffix = ".cut"
     /// The marker of a `LogRestart`, named by the offset at which the log is to begin.
     static let restartSuffix = ".restart"
+    /// See `StartMarker`.
+    static let startSuffix = ".start"
+    /// An empty file, named by the offset from which on recovery has to rebuild what is derived from the batches.
+    static let rebuildSuffix = ".rebuild"
+    /// An empty file that says that a tiered log has lost what it knew of the records in the bucket.
+    static let lostSummaryMarker = "summary-lost"
+    /// See `SegmentSwap`.
+    static let segmentSwap = "repaired-segments"
     /// An empty file that says that a follower has appended batches with gaps between them.
     static let gapMarker = "offset-gaps"
     static let deletedDirectorySuffix = "-delete"
@@ -41,10 +49,17 @@ enum LogFiles {
         "\(directory)/\(digits(offset))\(restartSuffix)"
     }
 
+    static func rebuildName(_ offset: Int64) -> String { digits(offset) + rebuildSuffix }
+
     /// The offset in the name of a restart's marker.
-    static func restartOffset(_ name: String) -> Int64? {
-        guard name.hasSuffix(restartSuffix) else { return nil }
-        return parse("\(name.dropLast(restartSuffix.count)).\(Kind.log.rawValue)")?.offset
+    static func restartOffset(_ name: String) -> Int64? { offset(in: name, suffix: restartSuffix) }
+
+    /// The offset in the name of a rebuild's marker.
+    static func rebuildOffset(_ name: String) -> Int64? { offset(in: name, suffix: rebuildSuffix) }
+
+    private static func offset(in name: String, suffix: String) -> Int64? {
+        guard name.hasSuffix(suffix) else { return nil }
+        return parse("\(name.dropLast(suffix.count)).\(Kind.log.rawValue)")?.offset
     }
 
     /// Reads a name that `name(_:_:)` wrote.
@@ -74,7 +89,7 @@ enum LogFiles {
     private static let digitCount = 20
 
     /// 20 digits, so that names sort as their offsets do.
-    private static func digits(_ offset: Int64) -> String {
+    static func digits(_ offset: Int64) -> String {
         String(unsafeUninitializedCapacity: digitCount) { digits in
             var rest = offset.magnitude
             for index in (0..<digitCount).reversed() {

@@ -6,8 +6,9 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
     /// Everything below this offset has been synced.
     case recoveryPoint = "recovery-point-offset-checkpoint"
     case highWatermark = "replication-offset-checkpoint"
-    /// The first offset that readers may request. Only partitions in which that is above the first segment's base
-    /// offset are listed.
+    /// The leader epoch of the record before the recovery point, in place of an offset. Kafka has no such file.
+    case recoveryEpoch = "recovery-epoch-checkpoint"
+    /// The first offset on the disk that readers may request.
     case logStartOffset = "log-start-offset-checkpoint"
     /// Everything below this offset has been compacted.
     case cleaner = "cleaner-offset-checkpoint"

@@ -106,10 +106,10 @@ public struct FutureLog: Sendable {
     }
 
     private static func isOfLog(_ name: String) -> Bool {
-        LogFiles.parse(name) != nil
+        LogFiles.parse(name) != nil || StartMarker.parse(name) != nil || LogFiles.rebuildOffset(name) != nil
             || [
                 LogFiles.leaderEpochCheckpoint, LogFiles.transactionChecksums, LogFiles.partitionMetadata,
-                LogFiles.gapMarker,
+                LogFiles.gapMarker, LogFiles.lostSummaryMarker,
             ].contains(name)
     }
 

@@ -43,6 +43,7 @@ public struct SegmentDeletion: Sendable {
     let firstSegment: Int64
     /// The base offset of the active segment if its file must be created: its name is what keeps the end of the log.
     let emptySegment: Int64?
+    let start: StartMarker
     let location: LogLocation
 
     /// Gives the files their `.deleted` names, the oldest segment first. Each change is durable before the next one, so
@@ -72,6 +73,9 @@ public struct SegmentDeletion: Sendable {
     private func prepare() throws(FileError) {
         if let emptySegment { _ = try location.fileSystem.open(location.path(emptySegment, .log), .readWriteCreate) }
         try keepProducers()
+        // Recovery removes the segments before the marker, so it comes after the files that replace them.
+        try location.fileSystem.syncDirectory(location.directory)
+        try start.raise(in: location)
         try location.fileSystem.syncDirectory(location.directory)
     }
 
@@ -157,6 +161,8 @@ extension Log {
                 segment.nextOffset <= min(highWatermark, retainedOffset ?? .max),
                 let reason = check.reason(toDelete: segment)
             else { break }
+            // A restart would believe the snapshot after the segment, which lacks the same transactions.
+            if reason == .localRetention, firstUndecidedOffset(from: logStartOffset) != nil { break }
             if hasLoggedWrites, segment.nextOffset > syncedOffset {
                 requestSyncOfLoggedWrites()
                 if awaitsSync { break }
@@ -196,14 +202,14 @@ extension Log {
         return SegmentDeletion(
             segments: deleted, delayMs: configuration.fileDeleteDelayMs, snapshots: obsolete,
             newSnapshot: newSnapshot, firstSegment: first, emptySegment: segments.segments[0].exists ? nil : first,
-            location: location)
+            start: startMarker, location: location)
     }
 
     /// Moves the log's start up to `offset`, which must not lie above the high watermark. Segments that lie wholly
     /// before it are deleted by the next `enforceRetention`. Returns false if the start is there already.
     ///
     /// The new start is durable once the directory's log start checkpoint contains it. The next sync, which is due now,
-    /// also writes it into the leader epochs' file.
+    /// also writes it into the start marker and the leader epochs' file.
     @discardableResult
     public func deleteRecords(before offset: Int64) -> Bool {
         guard offset > logStartOffset, offset <= logEndOffset, !isTruncating else { return false }
@@ -215,7 +221,9 @@ extension Log {
         return true
     }
 
-    /// The start of the log according to its files. Any other start must be in the directory's log start checkpoint.
+    var startMarker: StartMarker { StartMarker(localStartOffset: localStartOffset, deletedOffset: deletedOffset) }
+
+    /// The base offset of the first segment, which may begin with deleted records.
     public var firstSegmentOffset: Int64 { segments.segments[0].baseOffset }
 }
 

@@ -9,6 +9,9 @@ extension Log {
         isActiveDue(now: now) || snapshots.hasWaiting || syncState.dirty.logStart
     }
 
+    /// Makes a sync of all written batches due, whatever `flush.messages` says.
+    public func requestSyncOfAllWrites() { syncState.writeAhead.requestSync(upTo: writtenOffset) }
+
     private func isActiveDue(now: WallTime) -> Bool {
         syncState.isFlushDue(flushMessages: configuration.flushMessages, flushMs: configuration.flushMs, now: now)
     }
@@ -52,16 +55,18 @@ extension Log {
         if includingActive, snapshots.isDue, staged.isEmpty { snapshotProducers() }
         let (newSnapshots, obsoleteSnapshots) = snapshots.beginSync(upTo: upTo) { segments.index(of: $0) != nil }
         precondition(newSnapshots.allSatisfy { $0.offset <= upTo }, "a snapshot follows the sync of its records")
+        let syncsTransactionIndex = !newSnapshots.isEmpty && segments.active.storedAbortedTransactions > 0
         return LogSync(
             upTo: upTo, files: files, needsVolumeSync: dirty.closedFiles, seals: seals,
             leaderEpochs: dirty.leaderEpochs && !PlantedBug.leaderEpochsNotStored.isOn ? epochs.encode() : nil,
             canRebuildLeaderEpochs: canRebuildLeaderEpochs,
-            transactionChecksums: hasTransactions
-                ? TransactionChecksums(segments.segments.filter { $0.isSealed || $0.needsSealing }).encode() : nil,
+            startMarker: dirty.logStart ? startMarker : nil,
+            transactionChecksums: hasTransactions || syncsTransactionIndex
+                ? TransactionChecksums(segments.segments).encode() : nil,
             isDirectoryDirty: dirty.directory || !seals.isEmpty, snapshots: newSnapshots,
             obsoleteSnapshots: obsoleteSnapshots,
-            transactionIndex: newSnapshots.isEmpty || segments.active.storedAbortedTransactions == 0
-                ? nil : location.path(segments.active.baseOffset, .transactionIndex), location: location)
+            transactionIndex: syncsTransactionIndex
+                ? location.path(segments.active.baseOffset, .transactionIndex) : nil, location: location)
     }
 
     private func snapshotProducers() {

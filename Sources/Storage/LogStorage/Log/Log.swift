@@ -69,6 +69,11 @@ public final class Log {
     /// The records before this offset were deleted on purpose, and not merely removed from the disk. It is at most
     /// `localStartOffset`.
     public internal(set) var deletedOffset: Int64
+    /// Intact records whose transactions may have been aborted by a marker that is lost to damage. Until a repair, read_committed
+    /// consumers must not get them.
+    var undecidedOffsets: [Range<Int64>]
+    /// A tiered log has lost the producers or the leader epochs of the records before this offset.
+    var lostSummaryEnd: Int64
 
     /// Opens the log in the state that recovery found.
     public init(_ recovered: RecoveredLog) {
@@ -84,6 +89,8 @@ public final class Log {
         epochs = recovered.epochs
         snapshots = SnapshotSchedule(offsets: recovered.snapshotOffsets)
         hasGaps = recovered.hasGaps
+        undecidedOffsets = recovered.undecidedOffsets
+        lostSummaryEnd = recovered.lostSummaryEnd
         cleanedOffset = recovered.cleanedOffset
     }
 
@@ -106,6 +113,13 @@ public final class Log {
                 return offsets.isEmpty ? nil : offsets
             }
         }
+    }
+
+    /// The first offset from `offset` on whose transaction has an unknown outcome, because of damage; nil if there is none.
+    public func firstUndecidedOffset(from offset: Int64) -> Int64? {
+        if offset < lostSummaryEnd { return offset }
+        if undecidedOffsets.isEmpty { return nil }
+        return undecidedOffsets.filter { $0.upperBound > offset }.map { max($0.lowerBound, offset) }.min()
     }
 
     /// Batches below this offset may be acknowledged, given the durability that the topic requires.

@@ -36,6 +36,7 @@ public struct LogSync: Sendable {
     let seals: [SegmentSeal]
     let leaderEpochs: [UInt8]?
     let canRebuildLeaderEpochs: Bool
+    let startMarker: StartMarker?
     let transactionChecksums: [UInt8]?
     let isDirectoryDirty: Bool
     let snapshots: [WaitingSnapshot]
@@ -61,6 +62,7 @@ public struct LogSync: Sendable {
     public func prepare(forVolumeSync: Bool = false) throws(FileError) -> SyncRemainder {
         var remainder = SyncRemainder()
         for seal in seals where try !seal.perform(location) { remainder.seals.insert(seal.baseOffset) }
+        try startMarker?.raiseUnlessDiskFull(in: location)
         if let leaderEpochs {
             do throws(FileError) {
                 if forVolumeSync {

@@ -12,8 +12,12 @@ public struct RecoveredLog: Sendable {
     public var cleanedOffset: Int64 = 0
     /// Everything below this offset was committed, as far as the last run knew. Set by the caller as well.
     public var highWatermark: Int64 = 0
-    /// See `Log.deletedOffset`. Set by the caller as well.
+    /// See `Log.deletedOffset`. The caller raises it to what the directory's checkpoint says.
     public var deletedOffset: Int64 = 0
+    /// See `Log.undecidedOffsets`.
+    var undecidedOffsets: [Range<Int64>] = []
+    /// See `Log.lostSummaryEnd`.
+    var lostSummaryEnd: Int64 = 0
     /// Bytes of batches whose checksums were compared.
     public var checkedBytes: Int64 {
         events.reduce(0) { if case .recovered(_, _, let bytes) = $1 { $0 + bytes } else { $0 } }

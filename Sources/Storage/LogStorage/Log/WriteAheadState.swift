@@ -61,6 +61,8 @@ struct WriteAheadState {
 
     mutating func requestSync() { syncTarget = unreleased?.upperBound ?? 0 }
 
+    mutating func requestSync(upTo offset: Int64) { syncTarget = offset }
+
     mutating func syncBegan() { unsyncedBytes = 0 }
 
     /// Begins to release the writes that end at or before `offset`. False if there are none, or a release is under way.

@@ -133,6 +133,12 @@ struct ProducerState: Sendable {
         return entries.map { ($0.key, $0.value) }
     }
 
+    /// The next transactional batch of each producer then begins a transaction.
+    mutating func forgetOpenTransactions() {
+        for transaction in openTransactions { entries[transaction.producerID]?.transactionStart = nil }
+        openTransactions = []
+    }
+
     /// Takes the ids as an array: a lazy sequence would still refer to the entries, and the first removal would copy
     /// all of them.
     private mutating func forget(_ producers: [Int64]) {

@@ -12,6 +12,13 @@ struct LogInventory {
     private(set) var snapshots: [Int64] = []
     /// Offsets at which the log was to begin anew.
     private(set) var restarts: [Int64] = []
+    /// Offsets from which on derived files have to be rebuilt, lowest first.
+    private(set) var rebuilds: [Int64] = []
+    /// Lowest first.
+    private(set) var startMarkers: [StartMarker] = []
+    private(set) var isSummaryLost = false
+    /// Whether a repair has begun to put its segments in place.
+    private(set) var hasSegmentSwap = false
     /// Whether a follower has appended batches with gaps between them.
     private(set) var hasGaps = false
     /// Files left by interrupted operations, which are to be removed.
@@ -50,6 +57,14 @@ struct LogInventory {
             hasGaps = true
         } else if let offset = LogFiles.restartOffset(name) {
             restarts.append(offset)
+        } else if let offset = LogFiles.rebuildOffset(name) {
+            rebuilds.append(offset)
+        } else if let marker = StartMarker.parse(name) {
+            startMarkers.append(marker)
+        } else if name == LogFiles.lostSummaryMarker {
+            isSummaryLost = true
+        } else if name == LogFiles.segmentSwap {
+            hasSegmentSwap = true
         } else if name.hasSuffix(LogFiles.swapSuffix) {
             switch LogFiles.parse(String(name.dropLast(LogFiles.swapSuffix.count))) {
             case (let offset, .log)?: swaps.append(offset)

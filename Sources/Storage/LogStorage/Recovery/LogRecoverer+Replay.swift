@@ -87,7 +87,7 @@ extension LogRecoverer {
         let size = segments[index].writtenSize
         let start = try beginReplay(index)
         if wasBad { events.append(.indexRebuilt(baseOffset: segments[index].baseOffset)) }
-        if size == 0 { return .goesOn }
+        if size == 0, isLast { return .goesOn }
         segments[index].firstTimestamp = try firstHeader(index)?.maxTimestamp
         let limit = min(isLast ? gapLimit : end, segments[index].reach)
         var position = start.position
@@ -192,6 +192,11 @@ extension LogRecoverer {
                     if !isCovered { segments[index].verified.end = walker.batchPosition }
                     isCovered = true
                     checkedBytes += Int64(header.totalSize)
+                } else if header.nextOffset > replayedTo,
+                    header.attributes.isTransactional || header.attributes.isControl
+                {
+                    // A flipped bit could turn an abort into a commit.
+                    guard try walker.isChecksumValid(header) else { throw walker.damaged }
                 }
                 if let last { try applyBatch(last.header, at: last.position, file, index) }
                 last = (header, walker.batchPosition)
@@ -257,6 +262,11 @@ extension LogRecoverer {
             at: position, expectedOffset: expectedOffset, limit: min(next ?? .max, segments[index].reach),
             end: next ?? recoveryPoint, location)
         reportDamage(range)
+        if range.offsets.overlaps(replayedTo..<Int64.max) { try markOpenTransactionsUndecided(before: range.offsets.lowerBound) }
+        if range.offsets.upperBound == next {
+            // Whole segments may be missing here. Retention must not take their records for as old as this segment.
+            segments[index].lastModified = max(segments[index].lastModified, segments[index + 1].lastModified)
+        }
         // For epochs that began within the damage, the file is the only source.
         for entry in storedEpochs.entries where range.offsets.contains(entry.startOffset) {
             epochs.assign(entry.epoch, startOffset: entry.startOffset)

@@ -17,7 +17,7 @@ extension LogRecoverer {
             segment.storedAbortedTransactions = transactions.count
         } else {
             segment.hasBadIndexes = true
-            transactionsLostFrom = min(transactionsLostFrom, segment.baseOffset)
+            rebuildFrom = min(rebuildFrom, segment.baseOffset)
         }
     }
 

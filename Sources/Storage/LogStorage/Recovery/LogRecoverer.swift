@@ -1,3 +1,4 @@
+import MartletBugInjection
 import MartletBytes
 import MartletClocks
 import MartletFiles
@@ -14,7 +15,8 @@ struct CheckpointedStart {
 /// One run of recovery over a partition's directory.
 ///
 /// 1. Remove the files of interrupted operations, and complete replacements.
-/// 2. Open the segments. Of an index only its length and its last entry are used so far.
+/// 2. Open the segments. Of an index only its length and its last entry are used so far. Check that they reach from the
+///    stored start to each other.
 /// 3. Read the newest producer snapshot that is not behind the recovery point.
 /// 4. Read the headers of all batches behind the snapshot, which gives the producers, the leader epochs and the indexes
 ///    of these segments. Behind the recovery point each checksum is compared, and the log is cut at the first bad
@@ -38,9 +40,16 @@ struct LogRecoverer {
     /// recovery point, unless a follower has replicated them; that is known exactly after a clean stop, and does not
     /// matter for a topic that is not compacted.
     var gapLimit: Int64 = .max
-    /// The base offset of the first segment whose transaction index cannot be read. Batches are read again from there
-    /// to rebuild it.
-    var transactionsLostFrom = Int64.max
+    /// The base offset of the first segment whose derived files cannot be believed. Batches are read again from there.
+    var rebuildFrom = Int64.max
+    /// The markers that the directory had at the beginning, lowest first.
+    var rebuildMarkers: [Int64] = []
+    var startMarkers: [StartMarker] = []
+    var startMarker: StartMarker { startMarkers.last ?? .zero }
+    /// See `Log.undecidedOffsets`.
+    var undecidedOffsets: [Range<Int64>] = []
+    /// See `Log.lostSummaryEnd`.
+    var lostSummaryEnd: Int64 = 0
     /// The checksums of the transaction indexes at the last stop.
     var transactionChecksums = TransactionChecksums()
     /// The transaction indexes of the segments before this index are complete.
@@ -77,10 +86,10 @@ struct LogRecoverer {
     }
 
     mutating func run(
-        isClean: Bool, recoveryPoint known: Int64?, start checkpointed: CheckpointedStart
+        isClean: Bool, recoveryPoint known: Int64?, recoveryEpoch: LeaderEpoch?, start checkpointed: CheckpointedStart
     ) throws(ReadFailure) -> RecoveredLog {
         self.isClean = isClean
-        while try !readAll(recoveryPoint: known, start: checkpointed.offset) { beginAgain() }
+        while try !readAll(recoveryPoint: known, recoveryEpoch: recoveryEpoch, start: checkpointed) { beginAgain() }
         try sealDamagedEnd()
         var end = segments[segments.count - 1].nextOffset
         if let known, end < known {
@@ -93,33 +102,50 @@ struct LogRecoverer {
             events.append(.endsBeforeStart(end: end, start: logStart))
             try beginAnew(at: logStart)
             end = logStart
-        } else if logStart == checkpointed.offset {
+        } else if logStart == checkpointed.offset || logStart == startMarker.localStartOffset {
             try dropSegments(before: logStart)
         }
         try store(end: end, logStart: logStart)
+        try disk { () throws(FileError) in try storeMarkers(logStart: logStart) }
         events.append(.recovered(start: logStart, end: end, checkedBytes: checkedBytes))
         return RecoveredLog(
             configuration: configuration, logStartOffset: logStart, logEndOffset: end, syncedOffset: end,
-            events: events,
+            events: events, deletedOffset: startMarker.deletedOffset, undecidedOffsets: undecidedOffsets,
+            lostSummaryEnd: lostSummaryEnd,
             segments: SegmentSet(location: location, segments: segments), producers: producers, epochs: epochs,
             snapshotOffsets: snapshotOffsets, hasGaps: hasGaps, deferredSync: deferredSync)
     }
 
-    /// Returns false if it removed segments that were leftovers: everything has to be read again without them.
-    private mutating func readAll(recoveryPoint known: Int64?, start: Int64?) throws(ReadFailure) -> Bool {
+    /// Returns false if it removed files that were leftovers: everything has to be read again without them.
+    private mutating func readAll(
+        recoveryPoint known: Int64?, recoveryEpoch: LeaderEpoch?, start: CheckpointedStart
+    ) throws(ReadFailure) -> Bool {
         let inventory = try recoverRestarts(try cleanUp(), recoveryPoint: known)
         hasGaps = inventory.hasGaps
-        try openSegments(inventory, start: start, recoveryPoint: known)
-        let firstOffset = segments[0].baseOffset
-        // Without a checkpoint nothing counts as durable, not even segments that have a successor. The segments below
-        // the first one were deleted on purpose.
-        recoveryPoint = max(known ?? (isClean ? segments[segments.count - 1].baseOffset : firstOffset), firstOffset)
+        startMarkers = inventory.startMarkers
+        rebuildMarkers = inventory.rebuilds
+        try openSegments(inventory, start: max(start.offset ?? 0, startMarker.localStartOffset), recoveryPoint: known)
+        let hasEpochs = try loadEpochs(recoveryEpoch: recoveryEpoch)
+        let firstFile = segments[0].baseOffset
+        if let expected = expectedStart(start, recoveryPoint: known) { try addMissingSegment(at: expected) }
+        // Without a checkpoint nothing counts as durable, not even segments that have a successor. But a missing first segment
+        // was durable if the snapshot after it was written.
+        let lowest = inventory.snapshots.contains(firstFile) ? firstFile : segments[0].baseOffset
+        recoveryPoint = max(known ?? (wasCleanShutdown ? segments[segments.count - 1].baseOffset : lowest), lowest)
         if let known, wasCleanShutdown || !configuration.cleanupPolicy.contains(.compact) && !hasGaps {
             gapLimit = known
         }
-        try loadSnapshot(inventory)
-        try loadEpochs()
-        return try replay()
+        if !hasEpochs { try rebuildEpochs() }
+        try findIncompleteSegment(inventory)
+        let hasSnapshot = try loadSnapshot(inventory)
+        if !hasSnapshot || !hasEpochs || inventory.isSummaryLost { try markSummaryLost() }
+        epochs = storedEpochs
+        epochs.truncate(from: replayedTo)
+        guard try replay() else { return false }
+        guard replayedTo > segments[segments.count - 1].nextOffset else { return true }
+        // The log has lost its end, so the snapshot knows of batches that may be appended again.
+        try remove(snapshot: replayedTo)
+        return false
     }
 
     /// Starts over with only the events kept. Without the removed segments, damage may reach less far, or the log may
@@ -139,8 +165,9 @@ struct LogRecoverer {
     private mutating func logStart(_ checkpointed: CheckpointedStart, end: Int64, recoveryPoint: Int64?)
         throws(ReadFailure) -> Int64
     {
-        let firstOffset = segments[0].baseOffset
-        if let start = checkpointed.offset, start <= max(end, recoveryPoint ?? 0) { return max(start, firstOffset) }
+        let reached = max(end, recoveryPoint ?? 0)
+        let firstOffset = max(segments[0].baseOffset, min(startMarker.localStartOffset, reached))
+        if let start = checkpointed.offset, start <= reached { return max(start, firstOffset) }
         var start = firstOffset
         if let epochStart = storedEpochs.entries.first?.startOffset, epochStart > firstOffset, epochStart <= end,
             checkpointed.offset != nil || !checkpointed.isKnown, try !hasOnlyGap(before: epochStart)
@@ -185,7 +212,7 @@ extension LogRecoverer {
     }
 
     private mutating func openSegments(
-        _ inventory: LogInventory, start: Int64?, recoveryPoint: Int64?
+        _ inventory: LogInventory, start: Int64, recoveryPoint: Int64?
     ) throws(ReadFailure) {
         snapshotOffsets = inventory.snapshots
         try loadTransactionChecksums()
@@ -201,8 +228,8 @@ extension LogRecoverer {
             segments[index].nextOffset = segments[index + 1].baseOffset
         }
         if segments.isEmpty {
-            let isReached = start ?? 0 <= recoveryPoint ?? 0
-            segments = [Segment(baseOffset: isReached ? start ?? 0 : 0, createdAt: now)]
+            let isReached = start <= recoveryPoint ?? 0
+            segments = [Segment(baseOffset: isReached ? start : 0, createdAt: now)]
         }
     }
 
@@ -308,23 +335,25 @@ extension SparseIndex {
 // MARK: - Producers and epochs
 
 extension LogRecoverer {
-    private mutating func loadSnapshot(_ inventory: LogInventory) throws(ReadFailure) {
+    /// Returns whether there was one that can be used.
+    private mutating func loadSnapshot(_ inventory: LogInventory) throws(ReadFailure) -> Bool {
         replayedTo = segments[0].baseOffset
         for offset in inventory.snapshots.reversed()
-        where (offset <= recoveryPoint || isClean) && offset <= transactionsLostFrom {
+        where (offset <= recoveryPoint || isClean) && offset <= rebuildFrom {
             let bytes = try disk { () throws(FileError) in
                 try location.fileSystem.readAll(location.path(offset, .snapshot))
             }
             if let state = (bytes ?? []).withUnsafeBytes({ ProducerSnapshot.decode($0) }) {
                 // In front of a lost index, compaction may have removed the marker of a transaction that was open here.
-                if transactionsLostFrom < .max, offset > replayedTo, !state.openTransactions.isEmpty { continue }
+                if rebuildFrom < .max, offset > replayedTo, !state.openTransactions.isEmpty { continue }
                 producers = state
                 replayedTo = max(offset, replayedTo)
-                return
+                return true
             }
             try remove(snapshot: offset)
             events.append(.leftoverRemoved(name: LogFiles.name(offset, .snapshot)))
         }
+        return false
     }
 
     mutating func remove(snapshot offset: Int64) throws(ReadFailure) {
@@ -332,17 +361,26 @@ extension LogRecoverer {
         snapshotOffsets.removeAll { $0 == offset }
     }
 
-    /// Reads the leader epochs' file, for the epochs that began before the batches to be read again.
-    private mutating func loadEpochs() throws(ReadFailure) {
+    /// Reads the leader epochs' file. Returns false if it is missing, damaged or outdated.
+    ///
+    /// No checksum covers the epoch of a batch, so the batches cannot show that the file is an older version of itself. The
+    /// checkpoint of the log directory can. Without it:
+    ///
+    /// 1. The write that adds epoch 2 to the file is lost, and the batches of epoch 2 count as corrupt.
+    /// 2. The replica leads, and tells its followers that epoch 2 has no records. They truncate theirs.
+    private mutating func loadEpochs(recoveryEpoch: LeaderEpoch?) throws(ReadFailure) -> Bool {
         let bytes = try disk { () throws(FileError) in try location.fileSystem.readAll(location.leaderEpochsPath) }
-        if let bytes, let known = LeaderEpochCache.decode(bytes) {
-            epochs = known
-            storedEpochs = known
-            epochs.truncate(from: replayedTo)
-        } else if replayedTo > segments[0].baseOffset {
-            events.append(.fileRebuilt(name: LogFiles.leaderEpochCheckpoint))
-            replayedTo = segments[0].baseOffset
-            producers = ProducerState()
-        }
+        guard let bytes, let stored = LeaderEpochCache.decode(bytes) else { return false }
+        if let recoveryEpoch, stored.lacks(recoveryEpoch), !PlantedBug.outdatedEpochsBelieved.isOn { return false }
+        storedEpochs = stored
+        return true
+    }
+
+    private mutating func rebuildEpochs() throws(ReadFailure) {
+        let firstOffset = segments[0].baseOffset
+        let hasDurableBatches = max(recoveryPoint, snapshotOffsets.last ?? 0) > firstOffset
+        guard hasDurableBatches else { return }
+        try rebuild(from: firstOffset)
+        events.append(.fileRebuilt(name: LogFiles.leaderEpochCheckpoint))
     }
 }

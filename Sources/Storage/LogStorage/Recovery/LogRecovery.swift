@@ -1,4 +1,5 @@
 import MartletBugInjection
+public import MartletBytes
 import MartletClocks
 import MartletFiles
 
@@ -9,14 +10,16 @@ public enum LogRecovery {
     ///   - directory: the partition's directory, which must exist.
     ///   - wasCleanShutdown: whether the log directory had its clean-shutdown marker; then no record is read.
     ///   - recoveryPoint: the offset up to which the log is known to be durable, nil if no checkpoint has it.
+    ///   - recoveryEpoch: the leader epoch of the record before the recovery point, nil if no checkpoint has it.
     ///   - logStartOffset: what the log start checkpoint says, nil if it does not name this log.
-    ///   - isStartKnown: false if there is no log start checkpoint that can be read; then the leader epochs, which
-    ///     begin at the log's start when they are written, have to provide it.
+    ///   - isStartKnown: false if there is no log start checkpoint that can be read; then the start marker has to
+    ///     provide it, or else the leader epochs, which begin at the log's start when they are written.
     ///   - defersSync: whether the caller gives the result to `sync` before it uses the log.
     /// - Throws: if a file cannot be read, written or synced. Damaged batches are reported in the events of the result.
     public static func recover(
         directory: String, fileSystem: any FileSystem, configuration: LogConfiguration, wasCleanShutdown: Bool,
-        recoveryPoint: Int64?, logStartOffset: Int64?, isStartKnown: Bool = true, now: WallTime,
+        recoveryPoint: Int64?, recoveryEpoch: LeaderEpoch? = nil, logStartOffset: Int64?, isStartKnown: Bool = true,
+        now: WallTime,
         defersSync: Bool = false
     ) throws(FileError) -> RecoveredLog {
         let location = LogLocation(directory: directory, fileSystem: fileSystem)
@@ -26,7 +29,8 @@ public enum LogRecovery {
             defersSync: defersSync)
         if wasCleanShutdown {
             do {
-                return try recoverer.run(isClean: true, recoveryPoint: recoveryPoint, start: start)
+                return try recoverer.run(
+                    isClean: true, recoveryPoint: recoveryPoint, recoveryEpoch: recoveryEpoch, start: start)
             } catch .file(let error) {
                 throw error
             } catch {
@@ -36,7 +40,8 @@ public enum LogRecovery {
             }
         }
         do {
-            return try recoverer.run(isClean: false, recoveryPoint: recoveryPoint, start: start)
+            return try recoverer.run(
+                isClean: false, recoveryPoint: recoveryPoint, recoveryEpoch: recoveryEpoch, start: start)
         } catch .file(let error) {
             throw error
         } catch {

@@ -58,6 +58,17 @@ struct LeaderEpochCache: Sendable, Equatable {
         entries.last { $0.startOffset <= offset }?.epoch
     }
 
+    /// Whether an epoch is missing that was not deleted with the beginning of the log.
+    func lacks(_ epoch: LeaderEpoch) -> Bool {
+        if let first = entries.first, first.epoch > epoch { return false }
+        return !entries.contains { $0.epoch == epoch }
+    }
+
+    /// The epochs of two parts of the same log. One that both have begins at the lower offset.
+    func merging(_ other: LeaderEpochCache) -> LeaderEpochCache {
+        LeaderEpochCache((entries + other.entries).sorted { ($0.epoch, $0.startOffset) < ($1.epoch, $1.startOffset) })
+    }
+
     /// Whether the batch that ends with `offset` can be of this epoch, as far as is known.
     func admits(_ epoch: LeaderEpoch, at offset: Int64) -> Bool {
         guard epoch != .unknown, let known = self.epoch(at: offset) else { return true }

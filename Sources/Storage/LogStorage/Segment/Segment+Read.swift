@@ -73,7 +73,8 @@ extension Segment {
             if end < bound { nextOffset = boundary.nextOffset } else { end = bound }
         }
         try verify(start..<end, request.epochs, location, mode)
-        if let range = damage.first(where: { $0.positions.overlaps(start..<end) }) {
+        // Records that are missing after the last batch have no positions.
+        if let range = damage.first(where: { $0.positions.upperBound > start && $0.positions.lowerBound <= end }) {
             if range.positions.lowerBound <= start { return .damaged(range.offsets) }
             end = range.positions.lowerBound
             nextOffset = range.offsets.lowerBound

@@ -58,21 +58,6 @@ extension Log {
             recoveryPoint: offset, logStartOffset: offset, now: now)
     }
 
-    /// Replaces the damaged segment with a repaired one; otherwise as `beginTruncation`. nil if records or files were
-    /// removed since the repair began.
-    public func beginReplacement(by repair: SegmentRepair, now: WallTime) -> LogTruncation? {
-        precondition(isIdle, "the files of a log are replaced while nothing else uses them")
-        precondition(repair.isComplete, "a segment is replaced by a whole one")
-        guard repair.generation == generation, let index = segments.index(of: repair.baseOffset) else { return nil }
-        isTruncating = true
-        generation += 1
-        return LogTruncation(
-            change: .repair(repair, size: segments.segments[index].writtenSize, snapshots: snapshots.offsets),
-            location: location, configuration: configuration, recoveryPoint: recoveryPoint,
-            logStartOffset: localStartOffset,
-            now: now)
-    }
-
     /// The files match the log's state again, and it accepts writes.
     public func endTruncation(_ recovered: RecoveredLog) {
         precondition(isTruncating, "no truncation is under way")
@@ -100,6 +85,8 @@ extension Log {
         epochs = recovered.epochs
         snapshots = SnapshotSchedule(offsets: recovered.snapshotOffsets)
         hasGaps = recovered.hasGaps
+        undecidedOffsets = recovered.undecidedOffsets
+        lostSummaryEnd = recovered.lostSummaryEnd
         updateLogStart()
     }
 }

@@ -32,6 +32,7 @@ struct LogRestart: Sendable {
         try location.fileSystem.syncDirectory(location.directory)
         _ = try location.fileSystem.open(location.path(offset, .log), .replace)
         if let summary { try store(summary) }
+        try StartMarker(localStartOffset: offset, deletedOffset: summary == nil ? offset : 0).raise(in: location)
         try location.fileSystem.syncDirectory(location.directory)
         try withdraw()
     }

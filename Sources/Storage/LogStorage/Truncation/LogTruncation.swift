@@ -1,7 +1,7 @@
 import MartletClocks
 import MartletFiles
 
-/// The disk's part of `Log.beginTruncation`, `Log.beginRestart` and `Log.beginReplacement`, for the blocking pool.
+/// The disk's part of `Log.beginTruncation`, `Log.beginRestart` and `Log.beginRepair`, for the blocking pool.
 ///
 /// After `prepare` the log directory's checkpoints have to be stored durably with what the log says then. Only after
 /// that may `perform` be called: it changes the files, and a checkpoint from before may have a recovery point that lies
@@ -12,7 +12,7 @@ public struct LogTruncation: Sendable {
     enum Change: Sendable {
         case cut(LogCut)
         case restart(LogRestart)
-        case repair(SegmentRepair, size: Int64, snapshots: [Int64])
+        case repair(RepairedFiles)
     }
 
     let change: Change
@@ -33,7 +33,7 @@ public struct LogTruncation: Sendable {
         switch change {
         case .cut: break
         case .restart(let restart): try restart.announce()
-        case .repair(let repair, let size, let snapshots): try repair.replace(size: size, snapshots: snapshots)
+        case .repair(let files): try files.prepare()
         }
     }
 
@@ -50,7 +50,7 @@ public struct LogTruncation: Sendable {
             } catch {
                 throw location.unreadable
             }
-        case .repair: try location.fileSystem.syncDirectory(location.directory)
+        case .repair(let files): try files.perform()
         case .restart(let restart):
             try restart.perform()
             return RecoveredLog(after: restart, configuration, now: now)

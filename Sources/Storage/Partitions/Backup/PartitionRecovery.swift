@@ -159,6 +159,7 @@ public struct PartitionRecovery {
             return completion(false)
         }
         guard log.durableOffset < offset else { return completion(true) }
+        log.requestSyncOfAllWrites()
         resources.disk.requestSync(hosted)
         resources.loop.schedule(after: Self.syncPollInterval) { sync(upTo: offset, completion: completion) }
     }

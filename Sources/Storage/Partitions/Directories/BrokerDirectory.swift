@@ -10,6 +10,7 @@ public struct BrokerDirectory: Sendable {
     public let directory: LogDirectory
     /// Below these offsets the logs are known to be durable.
     let recoveryPoints: [TopicPartition: Int64]
+    let recoveryEpochs: [TopicPartition: Int64]
     let logStartOffsets: [TopicPartition: Int64]
     /// Whether there was a log start checkpoint that could be read.
     let areLogStartsKnown: Bool
@@ -33,6 +34,7 @@ public struct BrokerDirectory: Sendable {
     public init(_ directory: LogDirectory, _ fileSystem: any FileSystem) throws(FileError) {
         self.directory = directory
         recoveryPoints = try BrokerDirectory.read(.recoveryPoint, in: directory.path, fileSystem) ?? [:]
+        recoveryEpochs = try BrokerDirectory.read(.recoveryEpoch, in: directory.path, fileSystem) ?? [:]
         let starts = try BrokerDirectory.read(.logStartOffset, in: directory.path, fileSystem)
         logStartOffsets = starts ?? [:]
         areLogStartsKnown = starts != nil
@@ -128,12 +130,13 @@ public struct BrokerDirectory: Sendable {
             directory: path, fileSystem: fileSystem, configuration: configuration,
             wasCleanShutdown: isKnown && directory.wasCleanShutdown || PlantedBug.startTakenForClean.isOn,
             recoveryPoint: isKnown ? recoveryPoints[id] : nil,
+            recoveryEpoch: isKnown ? recoveryEpochs[id].map { LeaderEpoch(Int32(clamping: $0)) } : nil,
             logStartOffset: isKnown ? logStartOffsets[id] : nil,
             isStartKnown: isKnown && areLogStartsKnown, now: now, defersSync: defersSync)
         if isKnown {
             recovered.cleanedOffset = cleanedOffsets[id] ?? 0
             recovered.highWatermark = highWatermarks[id] ?? 0
-            recovered.deletedOffset = deletedOffsets?[id] ?? 0
+            recovered.deletedOffset = max(recovered.deletedOffset, deletedOffsets?[id] ?? 0)
         }
         return recovered
     }

@@ -7,6 +7,7 @@ import MartletLogging
 /// is below a recovery point.
 struct CheckpointFiles {
     private var recoveryPoints: [TopicPartition: Int64]
+    private var recoveryEpochs: [TopicPartition: Int64]
     private var logStartOffsets: [TopicPartition: Int64]
     private var highWatermarks: [TopicPartition: Int64]
     private var cleanedOffsets: [TopicPartition: Int64]
@@ -24,6 +25,7 @@ struct CheckpointFiles {
 
     init(of directory: BrokerDirectory, _ fileSystem: any FileSystem) {
         recoveryPoints = directory.recoveryPoints
+        recoveryEpochs = directory.recoveryEpochs
         logStartOffsets = directory.logStartOffsets
         highWatermarks = directory.highWatermarks
         cleanedOffsets = directory.cleanedOffsets
@@ -39,7 +41,9 @@ struct CheckpointFiles {
 
     /// The partitions that the files speak of.
     var partitions: Set<TopicPartition> {
-        Set([recoveryPoints, logStartOffsets, highWatermarks, cleanedOffsets, deletedOffsets].flatMap(\.keys))
+        Set(
+            [recoveryPoints, recoveryEpochs, logStartOffsets, highWatermarks, cleanedOffsets, deletedOffsets].flatMap(
+                \.keys))
     }
 
     mutating func update(_ checkpoint: LogCheckpoint) {
@@ -49,14 +53,14 @@ struct CheckpointFiles {
         highWatermarks[id] = checkpoint.highWatermark
         cleanedOffsets[id] = checkpoint.cleanedOffset > 0 ? checkpoint.cleanedOffset : nil
         deletedOffsets[id] = checkpoint.deletedOffset
-        // As in Kafka, a start that follows from the first segment's name is not stored.
-        let isImplied = checkpoint.logStartOffset <= checkpoint.firstSegmentOffset
-        logStartOffsets[id] = isImplied ? nil : checkpoint.logStartOffset
+        recoveryEpochs[id] = checkpoint.recoveryEpoch.map { Int64($0.rawValue) }
+        logStartOffsets[id] = checkpoint.logStartOffset
         isDirty = true
     }
 
     mutating func forget(_ id: TopicPartition) {
         recoveryPoints[id] = nil
+        recoveryEpochs[id] = nil
         highWatermarks[id] = nil
         cleanedOffsets[id] = nil
         logStartOffsets[id] = nil
@@ -73,6 +77,7 @@ struct CheckpointFiles {
         do throws(FileError) {
             // It comes first, because the other files can make a restart drop segments.
             try write(.deletedOffset, deletedOffsets)
+            try write(.recoveryEpoch, recoveryEpochs)
             try write(.recoveryPoint, recoveryPoints)
             try write(.logStartOffset, logStartOffsets)
             try write(.highWatermark, highWatermarks)

@@ -8,8 +8,8 @@ public struct LogCheckpoint: Sendable {
     public let recoveryPoint: Int64
     /// The first offset on the disk.
     public let logStartOffset: Int64
-    /// Where the log would begin if a restart knew only its files.
-    public let firstSegmentOffset: Int64
+    /// The leader epoch of the record before the recovery point; nil if there is none.
+    public let recoveryEpoch: LeaderEpoch?
     public let highWatermark: Int64
     /// 0 for a log that was never compacted.
     public let cleanedOffset: Int64

@@ -51,7 +51,7 @@ public final class ReplicaRoles {
         case .role, .epoch: follow(hosted)
         }
         if hosted.status.isRecovering { events?.mustRecover(hosted) }
-        if assignment.role != .none, !hosted.log.corruptOffsets.isEmpty { events?.foundDamage(in: hosted) }
+        if assignment.role != .none, hosted.repair.isNeeded { events?.foundDamage(in: hosted) }
     }
 
     /// Lets the leaders serve whose recoveries from the bucket have ended.

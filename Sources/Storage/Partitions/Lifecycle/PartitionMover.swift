@@ -186,7 +186,7 @@ final class PartitionMover {
         let checkpoint = LogCheckpoint(
             id: move.id, directory: move.target, recoveryPoint: move.recoveryPoint(isClean: move.isCopyClean),
             logStartOffset: log.localStartOffset,
-            firstSegmentOffset: source.firstSegmentOffset, highWatermark: log.logEndOffset,
+            recoveryEpoch: source.recoveryEpoch, highWatermark: log.logEndOffset,
             cleanedOffset: log.cleanedOffset, deletedOffset: source.deletedOffset)
         resources.keep(checkpoint) { [self] isKept in
             guard isKept else { return reopen(move, because: FileError("write", "checkpoints", code: 5)) }

@@ -207,6 +207,8 @@ final class PartitionOpener {
             metrics: entry.metrics, resources)
         entry.partitions[number].hosted = hosted
         if recovered.isCheckpointWrong { resources.keep(hosted.checkpoint) { _ in } }
+        // The checkpoints may lack this log, because they were damaged or are of an earlier version.
+        if recovered.logEndOffset > 0 { resources.outcomes.markMoved(hosted) }
         opened(hosted)
         partition.enter(.open)
     }

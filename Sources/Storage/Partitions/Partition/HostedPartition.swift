@@ -87,7 +87,7 @@ public final class HostedPartition {
     var checkpoint: LogCheckpoint {
         LogCheckpoint(
             id: id, directory: directory, recoveryPoint: log.recoveryPoint, logStartOffset: log.localStartOffset,
-            firstSegmentOffset: min(log.firstSegmentOffset, beginning.firstDeletedSegment ?? .max),
+            recoveryEpoch: log.leaderEpoch(at: log.recoveryPoint - 1),
             highWatermark: min(replica.highWatermark, log.logEndOffset), cleanedOffset: log.cleanedOffset,
             deletedOffset: tiering.deletionUnknownToBucket)
     }

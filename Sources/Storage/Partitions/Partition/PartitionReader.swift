@@ -89,6 +89,7 @@ public struct PartitionReader {
         }
         let bound = bound(of: &fetched)
         guard wanted.fetchOffset < bound else {
+            if isUndecided { fetched = refused(hosted.repair.isActive ? .kafkaStorageError : .corruptMessage) }
             hosted.tail.visited()
             return nil
         }
@@ -226,7 +227,13 @@ public struct PartitionReader {
     /// The offset at which the client has to stop.
     private func bound(of fetched: inout FetchedPartition) -> Int64 {
         if follower != nil { return log.writtenOffset }
-        return options.readsCommitted ? fetched.header.lastStableOffset : fetched.header.highWatermark
+        guard options.readsCommitted else { return fetched.header.highWatermark }
+        return min(fetched.header.lastStableOffset, log.firstUndecidedOffset(from: wanted.fetchOffset) ?? .max)
+    }
+
+    /// Whether the client must not get the next record, because damage hides how its transaction has ended.
+    private var isUndecided: Bool {
+        options.readsCommitted && log.firstUndecidedOffset(from: wanted.fetchOffset) == wanted.fetchOffset
     }
 
     // MARK: Results
@@ -237,6 +244,7 @@ public struct PartitionReader {
         hosted.resources.log.error(
             "a read failed",
             metadata: ["topic": "\(hosted.id.topic)", "partition": .init(hosted.id.partition), "error": "\(error)"])
+        if error.isMissing { hosted.repair.reportBadFile(at: wanted.fetchOffset) }
         return refused(.kafkaStorageError)
     }
 

@@ -1,32 +1,82 @@
 import MartletBytes
+import MartletDiskScheduler
 import MartletFiles
-public import MartletLogStorage
+import MartletLogStorage
 import MartletLogging
+import MartletMetadata
 import MartletReplication
 
 extension HostedPartition {
     public var repair: PartitionRepair { PartitionRepair(hosted: self) }
 }
 
-/// Replaces damaged records of a partition's log by those of another replica. The broker fetches the records.
+/// What the repairs of one shard have done since the broker's start.
+public struct RepairTotals: Sendable {
+    public internal(set) var ranges: Int64 = 0
+    public internal(set) var offsets: Int64 = 0
+    /// The bytes that were fetched, also by attempts that failed.
+    public internal(set) var bytes: Int64 = 0
+}
+
+/// Another copy of a partition: a replica, or the bucket.
+public struct RepairSource {
+    /// Gets committed batches from the one with the offset on, and the end of all that the copy has committed. After an error there
+    /// are no batches.
+    public typealias Fetch = (_ offset: Int64, _ completion: @escaping (_ batches: [UInt8], _ end: Int64) -> Void) ->
+        Void
+
+    /// For the broker's log.
+    let name: String
+    let fetch: Fetch
+
+    public init(name: String, fetch: @escaping Fetch) {
+        self.name = name
+        self.fetch = fetch
+    }
+}
+
+/// Repairs a partition's log from the other copies. The broker decides when, and connects to the other replicas.
 public struct PartitionRepair {
+    private static let rememberedRanges = 10
+
     let hosted: HostedPartition
 
+    private var log: Log { hosted.log }
     private var resources: PartitionResources { hosted.resources }
+
+    /// Whether anything is known to be wrong with the log.
+    public var isNeeded: Bool { hosted.status.rebuildFrom != nil || log.needsSummary || !log.corruptOffsets.isEmpty }
+
+    /// Whether a repair is under way, and has not failed again and again.
+    public var isActive: Bool { hosted.status.repair != .none }
+
+    /// Whether an attempt can achieve anything without another replica.
+    public var isPossibleAlone: Bool { hosted.status.rebuildFrom != nil || bucket != nil }
+
+    /// The last few ranges that were repaired since the log was opened.
+    public var recent: [Range<Int64>] { hosted.status.repairedOffsets }
+
+    // MARK: Reports
 
     /// A read has met damage.
     ///
-    /// - Returns: whether another replica is expected to have the records, so that the reader should try again.
+    /// - Returns: whether another copy is expected to have the records, so that the reader should try again.
     public func report(_ offsets: Range<Int64>) -> Bool {
-        guard hosted.status.repair == .none else { return true }
+        guard !isActive else { return true }
         resources.log.error("corrupt records: these offsets cannot be read", metadata: metadata(offsets))
         resources.host.foundDamage(hosted)
-        return hosted.status.repair != .none
+        return isActive
+    }
+
+    /// A file of the segment with this offset is missing or too short, or a derived file is damaged.
+    public func reportBadFile(at offset: Int64) {
+        hosted.status.rebuildFrom = min(offset, hosted.status.rebuildFrom ?? .max)
+        resources.host.foundDamage(hosted)
     }
 
     /// Reads the segment that begins at `offset`, so that the log learns which of its records are damaged.
     func examine(from offset: Int64) {
-        let log = hosted.log
+        log.forgetVerification()
         hosted.runQuery(log.read(from: max(offset, log.localStartOffset), maximumBytes: .max >> 1, upTo: .max)) { _ in
             if let offsets = log.corruptOffsets.first { _ = report(offsets) }
         }
@@ -35,37 +85,125 @@ public struct PartitionRepair {
     /// Sets whether readers of damaged records get a retriable error.
     public func setExpected(_ isExpected: Bool) { hosted.status.repair = isExpected ? .copying : .none }
 
-    /// Stores another replica's response to a fetch from `repair.nextOffset`. If that was the last part, the log has
-    /// the records when `completion` runs.
+    // MARK: Attempts
+
+    /// Tries to repair one thing. Only one attempt may be under way.
     ///
-    /// - Parameter completion: gets how far the repair is now; nil if it has failed, and its file is gone.
-    public func append(_ records: [UInt8], into repair: SegmentRepair, completion: @escaping (SegmentRepair?) -> Void) {
-        // The directory may belong to another topic by now.
-        guard !hosted.replica.isClosed else { return completion(nil) }
-        resources.runOnPool({ () -> SegmentRepair? in
-            var repair = repair
-            return (try? records.withUnsafeBytes { try repair.store($0) }) == true ? repair : nil
-        }) { next in
-            let fail = { resources.runOnPool({ repair.abandon() }) { completion(nil) } }
-            guard let next else { return fail() }
-            guard next.isComplete else { return completion(next) }
-            replace(by: next) { $0 ? completion(next) : fail() }
+    /// - Parameters:
+    ///   - failures: how many attempts in a row have failed. The damaged ranges take turns, so that one which no copy has does not
+    ///     hold up the others.
+    ///   - completion: gets whether the log was changed.
+    public func attempt(from replicas: [RepairSource], failures: Int, completion: @escaping (Bool) -> Void) {
+        if let offset = hosted.status.rebuildFrom { return rebuild(from: offset, completion: completion) }
+        let damaged = log.corruptOffsets
+        guard !damaged.isEmpty else { return restoreSummary(completion: completion) }
+        var sources = replicas
+        if let bucket { sources.append(bucket) }
+        repairRange(at: damaged[failures % damaged.count].lowerBound, from: sources[...], completion: completion)
+    }
+
+    private var bucket: RepairSource? {
+        let pointer = resources.image.remote[hosted.key]
+        guard let remoteLogs = resources.remoteLogs, !pointer.offsets.isEmpty else { return nil }
+        return RepairSource(name: "the bucket") { offset, completion in
+            let end = pointer.offsets.upperBound
+            guard pointer.offsets.contains(offset) else { return completion([], end) }
+            remoteLogs.downloadBatches(at: offset, of: hosted, pointer: pointer) { completion($0, end) }
         }
     }
 
-    private func replace(by repair: SegmentRepair, completion: @escaping (Bool) -> Void) {
+    private func rebuild(from offset: Int64, completion: @escaping (Bool) -> Void) {
+        apply(.rebuild(from: offset)) { isApplied in
+            if isApplied {
+                hosted.status.rebuildFrom = nil
+                resources.log.warning(
+                    "a log was recovered because a file was missing or damaged: check the disk",
+                    metadata: ["directory": "\(log.directory)"])
+            }
+            completion(isApplied)
+        }
+    }
+
+    private func restoreSummary(completion: @escaping (Bool) -> Void) {
+        guard log.needsSummary else { return completion(false) }
+        hosted.tiering.downloadSummary { downloaded in
+            guard let downloaded else { return completion(false) }
+            apply(.summary(downloaded.summary, end: downloaded.offset), completion: completion)
+        }
+    }
+
+    // MARK: Damaged ranges
+
+    private func repairRange(
+        at offset: Int64, from sources: ArraySlice<RepairSource>, completion: @escaping (Bool) -> Void
+    ) {
+        guard let source = sources.first, let repair = SegmentRepair(log, at: offset) else { return completion(false) }
+        fetch(for: repair, from: source) { isRepaired in
+            if isRepaired { return completion(true) }
+            repairRange(at: offset, from: sources.dropFirst(), completion: completion)
+        }
+    }
+
+    private func fetch(for repair: SegmentRepair, from source: RepairSource, completion: @escaping (Bool) -> Void) {
+        source.fetch(repair.nextOffset) { batches, sourceEnd in
+            // The directory may belong to another topic by now.
+            guard !hosted.replica.isClosed, !resources.disk.isClosed else { return completion(false) }
+            resources.repairTotals.bytes += Int64(batches.count)
+            resources.runOnPool({ Self.store(batches, in: repair) }) { stored in
+                switch stored.progress {
+                case .incomplete: fetch(for: stored.repair, from: source, completion: completion)
+                case .complete: finish(stored.repair, from: source, completion: completion)
+                case .compactedDifferently: widen(repair, upTo: sourceEnd, from: source, completion: completion)
+                case .failed: completion(false)
+                }
+            }
+        }
+    }
+
+    private static func store(_ batches: [UInt8], in begun: SegmentRepair) -> (
+        repair: SegmentRepair, progress: SegmentRepair.Progress
+    ) {
+        var repair = begun
+        let progress = (try? batches.withUnsafeBytes { try repair.store($0) }) ?? .failed
+        if progress == .failed || progress == .compactedDifferently { repair.abandon() }
+        return (repair, progress)
+    }
+
+    private func widen(
+        _ repair: SegmentRepair, upTo sourceEnd: Int64, from source: RepairSource, completion: @escaping (Bool) -> Void
+    ) {
+        hosted.runQuery(log.cut(before: min(sourceEnd, log.writtenOffset))) { result in
+            guard let cut = try? result.get(), let widened = repair.widened(upTo: cut, in: log) else {
+                return completion(false)
+            }
+            fetch(for: widened, from: source, completion: completion)
+        }
+    }
+
+    private func finish(_ repair: SegmentRepair, from source: RepairSource, completion: @escaping (Bool) -> Void) {
+        apply(.segments(repair)) { isApplied in
+            guard isApplied else { return resources.runOnPool({ repair.abandon() }) { completion(false) } }
+            let offsets = repair.repairedOffsets
+            resources.repairTotals.ranges += 1
+            resources.repairTotals.offsets += Int64(offsets.count)
+            hosted.status.repairedOffsets = (recent + [offsets]).suffix(Self.rememberedRanges)
+            resources.log.warning(
+                "corrupt records were replaced by those of \(source.name): check the disk", metadata: metadata(offsets))
+            completion(true)
+        }
+    }
+
+    // MARK: Changing the files
+
+    private func apply(_ repair: LogRepair, completion: @escaping (Bool) -> Void) {
         guard hosted.status.move == .none, !hosted.replica.isClosed else { return completion(false) }
         enter(.replacing)
         resources.host.endCompaction(hosted) {
-            PartitionTruncation(hosted, .repaired(repair), resources) { isReplaced in
+            let truncation = PartitionTruncation(hosted, .repaired(repair), resources) { isApplied in
                 enter(.copying)
-                if isReplaced {
-                    resources.log.warning(
-                        "corrupt records were replaced by those of another replica: check the disk",
-                        metadata: metadata(repair.offsets))
-                }
-                completion(isReplaced)
-            }.begin()
+                completion(isApplied)
+            }
+            truncation.begin()
         }
     }
 
@@ -80,4 +218,8 @@ public struct PartitionRepair {
             "end": .init(offsets.upperBound),
         ]
     }
+}
+
+extension PartitionHost {
+    public var repairTotals: RepairTotals { resources.repairTotals }
 }

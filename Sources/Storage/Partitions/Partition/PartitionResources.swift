@@ -30,6 +30,7 @@ final class PartitionResources {
     var areHighWatermarksFrozen = false
     /// The outcomes of this tick's writes and syncs.
     var outcomes = TickOutcomes()
+    var repairTotals = RepairTotals()
     var host = HostActions()
     /// nil if the broker has no bucket.
     weak var remoteLogs: (any RemoteLogs)?

@@ -6,6 +6,10 @@ struct PartitionStatus {
     var hasMoved = false
     var move = MovePhase.none
     var repair = RepairPhase.none
+    /// Set if a file of the open log is missing or damaged: see `LogRepair.rebuild`.
+    var rebuildFrom: Int64?
+    /// See `PartitionRepair.recent`.
+    var repairedOffsets: [Range<Int64>] = []
     /// Whether this leader has no contact with etcd or any other in-sync replica. Another broker may lead by now.
     var isIsolated = false
     /// Set if the topic is, or was, mirrored from another cluster.
@@ -73,9 +77,9 @@ enum ReassignmentPhase {
 
 /// The phase of the repair of a partition's damaged records.
 enum RepairPhase {
-    /// No damage is known, or no other replica is expected to have the records.
+    /// No damage is known, or no other copy is expected to have the records.
     case none
-    /// The records are fetched from other replicas, while the partition serves all others.
+    /// The records are fetched from other copies, while the partition serves all others.
     case copying
     /// The log takes no batches until the repaired segment is a part of it.
     case replacing

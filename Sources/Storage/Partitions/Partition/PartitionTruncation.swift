@@ -20,8 +20,8 @@ final class PartitionTruncation {
         /// No record stays on the disk, and the log goes on where its tier ends. A tiered log does this too in place of
         /// ending or beginning among the records that only the bucket has.
         case endOfTier
-        /// All records stay, and a repaired segment replaces a damaged one.
-        case repaired(SegmentRepair)
+        /// All records stay, and damaged files are replaced.
+        case repaired(LogRepair)
     }
 
     private static let restInterval = Interval.milliseconds(1)
@@ -67,15 +67,22 @@ final class PartitionTruncation {
         switch target {
         case .beginning(let offset): restart(at: offset)
         case .endOfTier: restartAtEndOfTier()
-        case .repaired(let repair):
-            guard let replacement = log.beginReplacement(by: repair, now: resources.loop.wallTime) else {
-                return completion(false)
-            }
-            prepare(replacement)
+        case .repaired(let repair): apply(repair)
         case .end(let offset) where offset >= log.logEndOffset: completion(true)
         case .end(let offset) where offset < log.localStartOffset: restart(at: offset)
         case .end(let offset): findCut(before: offset)
         }
+    }
+
+    private func apply(_ repair: LogRepair) {
+        guard log.syncedOffset == log.logEndOffset else {
+            log.requestSyncOfAllWrites()
+            resources.disk.requestSync(hosted)
+            resources.loop.schedule(after: PartitionTruncation.restInterval) { [self] in begin() }
+            return
+        }
+        guard let truncation = log.beginRepair(repair, now: resources.loop.wallTime) else { return completion(false) }
+        prepare(truncation)
     }
 
     private func findCut(before offset: Int64) {
@@ -186,6 +193,7 @@ final class PartitionTruncation {
         resources.disk.release(hosted)
         guard isPossible else { return finish(false) }
         resources.outcomes.markMoved(hosted)
+        if hosted.repair.isNeeded { resources.host.foundDamage(hosted) }
         guard dropsRecords else {
             hosted.diskSynced()
             return finish(true)

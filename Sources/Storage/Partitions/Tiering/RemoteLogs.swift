@@ -8,6 +8,11 @@ public protocol RemoteLogs: AnyObject {
     /// consumers of the partition are woken.
     func block(at offset: Int64, of partition: HostedPartition, pointer: RemotePointer) -> RemoteBlockLookup
 
+    /// Downloads the block that has an offset, for a repair. The partition need not be tiered. After an error there are no bytes.
+    func downloadBatches(
+        at offset: Int64, of partition: HostedPartition, pointer: RemotePointer, completion: @escaping ([UInt8]) -> Void
+    )
+
     /// Downloads the summary of the records before the end of a pointer; nil if that fails.
     func downloadSummary(
         of partition: HostedPartition, at pointer: RemotePointer, completion: @escaping (LogSummary?) -> Void)

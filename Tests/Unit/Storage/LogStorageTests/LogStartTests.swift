@@ -49,6 +49,7 @@ struct LogStartTests {
     @Test(arguments: [true, false]) func theLeaderEpochsTellTheStartWhereNoCheckpointDoes(cleanly: Bool) throws {
         harness.log.deleteRecords(before: 25)
         try harness.log.syncDue(now: harness.now)
+        for marker in try harness.names(".start") { try harness.fileSystem.removeFile(harness.path(marker)) }
         try harness.reopen(cleanly: cleanly, recoveryPoint: 60, isStartKnown: false)
         #expect(harness.events.contains(.startTakenFromEpochs(start: 25)))
         #expect(harness.log.logStartOffset == 25 && harness.log.logEndOffset == 60)

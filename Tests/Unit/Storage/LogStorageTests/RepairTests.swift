@@ -34,30 +34,19 @@ import Testing
         try file.sync()
         damaged.log.forgetVerification()
         _ = damaged.read(from: 0)
-        return try #require(SegmentRepair(damaged.log))
+        return try damaged.beginRepair()
     }
 
     private func batch(at offset: Int64) throws -> [UInt8] { try good.bytes(from: offset, maximumBytes: 1) }
 
-    private func take(_ bytes: [UInt8], into repair: inout SegmentRepair) throws -> Bool {
+    private func take(_ bytes: [UInt8], into repair: inout SegmentRepair) throws -> SegmentRepair.Progress {
         try bytes.withUnsafeBytes { try repair.store($0) }
     }
 
-    private func complete(_ begun: SegmentRepair) throws {
-        var repair = begun
-        while !repair.isComplete {
-            let isTaken = try take(try batch(at: repair.nextOffset), into: &repair)
-            try #require(isTaken)
-        }
-        let replacement = try #require(damaged.log.beginReplacement(by: repair, now: damaged.now))
-        try replacement.prepare()
-        damaged.log.endTruncation(try replacement.perform())
-    }
-
     @Test func theSegmentIsWhatItWasBefore() throws {
-        let repair = try damage(lastBytes: 500)
-        #expect(repair.offsets.count > 2)
-        try complete(repair)
+        _ = try damage(lastBytes: 500)
+        #expect(damaged.log.corruptOffsets[0].count > 2)
+        try damaged.repair(from: good)
         #expect(try damaged.content(RepairTests.firstSegment) == good.content(RepairTests.firstSegment))
         #expect(try damaged.offsets() == good.offsets())
         #expect(damaged.log.corruptOffsets.isEmpty && damaged.log.activeProducers == good.log.activeProducers)
@@ -67,23 +56,21 @@ import Testing
         var repair = try damage(lastBytes: 500)
         let right = try batch(at: repair.nextOffset)
         var (ofAnotherEpoch, damagedToo) = (right, right)
-        ofAnotherEpoch[15] += 1
+        ofAnotherEpoch[15] += 2
         damagedToo[70] ^= 1
         let (earlier, later) = (try batch(at: repair.nextOffset - 1), try batch(at: repair.nextOffset + 2))
         for wrong in [[], Array(right.dropLast()), ofAnotherEpoch, damagedToo, earlier, later] {
-            let isTaken = try take(wrong, into: &repair)
-            #expect(!isTaken)
+            let progress = try take(wrong, into: &repair)
+            #expect(progress == .failed)
         }
     }
 
     @Test func whatTheOtherReplicaHasCompactedAwayIsNotMissed() throws {
         damaged.configuration.cleanupPolicy = .compact
         damaged.log.configure(damaged.configuration)
-        var repair = try damage(lastBytes: 500)
-        let gone = repair.offsets
-        _ = try take(try batch(at: gone.upperBound), into: &repair)
-        #expect(repair.isComplete)
-        try complete(repair)
+        _ = try damage(lastBytes: 500)
+        let gone = damaged.log.corruptOffsets[0]
+        try damaged.repair(sourceEnd: gone.upperBound) { try batch(at: gone.contains($0) ? gone.upperBound : $0) }
         try damaged.reopen(cleanly: false, recoveryPoint: 0)
         #expect(damaged.log.corruptOffsets.isEmpty)
         #expect(try damaged.offsets().filter { $0.count == 2 } == good.offsets().filter { !$0.overlaps(gone) })
@@ -93,27 +80,58 @@ import Testing
         var repair = try damage(lastBytes: 10)
         _ = try take(try batch(at: repair.nextOffset), into: &repair)
         try damaged.truncate(to: 2)
-        #expect(damaged.log.beginReplacement(by: repair, now: damaged.now) == nil)
+        #expect(damaged.log.beginRepair(.segments(repair), now: damaged.now) == nil)
     }
 
     @Test func aPowerLossAtAnyMomentLosesNothingMore() throws {
         var generator = SeededGenerator(seed: TestSettings.seed)
         for changes in 0... {
             let test = try RepairTests()
-            let repair = try test.damage(lastBytes: 500)
+            _ = try test.damage(lastBytes: 500)
+            let lost = test.damaged.log.corruptOffsets[0]
             test.disk.cutPower(afterChanges: changes)
-            let isDone = (try? test.complete(repair)) != nil
+            let isDone = (try? test.damaged.repair(from: good)) != nil
             let log = Log(
                 try LogRecovery.recover(
                     directory: "/t-0", fileSystem: test.disk.crash(using: &generator), configuration: .small,
                     wasCleanShutdown: false, recoveryPoint: 120, logStartOffset: nil, now: good.now))
             test.damaged.log = log
             for offset in stride(from: Int64(0), to: 120, by: 2) {
-                if case .corrupt(repair.offsets) = test.damaged.read(from: offset), !isDone { continue }
+                if case .corrupt(lost) = test.damaged.read(from: offset), !isDone { continue }
                 #expect(
                     try test.damaged.bytes(from: offset, maximumBytes: 1) == batch(at: offset), "\(changes) changes")
             }
             if isDone { break }
         }
+    }
+}
+
+extension LogHarness {
+    func beginRepair() throws -> SegmentRepair {
+        let offsets = try #require(log.corruptOffsets.first)
+        return try #require(SegmentRepair(log, at: offsets.lowerBound))
+    }
+
+    func repair(from source: LogHarness) throws {
+        try repair(sourceEnd: source.log.logEndOffset) { try source.bytes(from: $0, maximumBytes: 1) }
+    }
+
+    /// Repairs the first damaged range.
+    func repair(sourceEnd: Int64, fetch: (Int64) throws -> [UInt8]) throws {
+        var repair = try beginRepair()
+        while true {
+            let progress = try fetch(repair.nextOffset).withUnsafeBytes { try repair.store($0) }
+            try #require(progress != .failed)
+            if progress == .complete { return try apply(.segments(repair)) }
+            if progress == .compactedDifferently {
+                repair = try #require(repair.widened(upTo: settle(log.cut(before: sourceEnd)), in: log))
+            }
+        }
+    }
+
+    func apply(_ repair: LogRepair) throws {
+        let change = try #require(log.beginRepair(repair, now: now))
+        try change.prepare()
+        log.endTruncation(try change.perform())
     }
 }

@@ -73,7 +73,7 @@ final class LogHarness {
     /// Opens the log again: after a clean stop, or as after `kill -9` with this recovery point.
     func reopen(
         cleanly: Bool = true, closing: Bool = true, recoveryPoint: Int64? = nil, logStartOffset: Int64? = nil,
-        isStartKnown: Bool = true
+        isStartKnown: Bool = true, recoveryEpoch: LeaderEpoch? = nil
     ) throws {
         var recoveryPoint = recoveryPoint
         if cleanly {
@@ -82,7 +82,8 @@ final class LogHarness {
         }
         var recovered = try LogRecovery.recover(
             directory: directory, fileSystem: fileSystem, configuration: configuration, wasCleanShutdown: cleanly,
-            recoveryPoint: recoveryPoint, logStartOffset: logStartOffset, isStartKnown: isStartKnown, now: now)
+            recoveryPoint: recoveryPoint, recoveryEpoch: recoveryEpoch, logStartOffset: logStartOffset,
+            isStartKnown: isStartKnown, now: now)
         recovered.cleanedOffset = log.cleanedOffset
         events = recovered.events
         log = Log(recovered)

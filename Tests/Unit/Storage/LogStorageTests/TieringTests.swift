@@ -54,6 +54,41 @@ import Testing
         #expect(leader.log.logStartOffset == 10)
     }
 
+    @Test(arguments: [".snapshot", "leader-epoch-checkpoint"])
+    func theSummaryReplacesALostFile(suffix: String) throws {
+        var summary = LogSummary()
+        try leader.bytes(from: 0).withUnsafeBytes { bytes in
+            var batches = RecordBatches(bytes)
+            while let batch = try batches.next() { _ = summary.add(batch) }
+        }
+        leader.log.setTier(tier(0..<10))
+        try #require(leader.enforceRetention(now: leader.now, highWatermark: 10)).rename()
+        _ = try leader.log.close()?.perform()
+        for name in try leader.names(suffix) { try leader.fileSystem.removeFile(leader.path(name)) }
+        try leader.reopen(closing: false)
+        // The snapshot that a stop writes must not hide the loss.
+        try leader.reopen()
+        leader.log.setTier(tier(0..<10))
+        #expect(leader.log.needsSummary)
+        #expect(leader.log.firstUndecidedOffset(from: 5) == 5)
+
+        try leader.apply(.summary(summary, end: 10))
+        try leader.reopen()
+        checkKnowsOfRemoteRecords(leader.log)
+        #expect(!leader.log.needsSummary)
+        #expect(leader.log.firstUndecidedOffset(from: 0) == nil)
+    }
+
+    @Test func aDeletionInTheTierOutlivesTheCheckpoints() throws {
+        leader.log.setTier(tier(0..<10))
+        try #require(leader.enforceRetention(now: leader.now, highWatermark: 10)).rename()
+        leader.log.deleteRecords(before: 3)
+        try leader.log.syncDue(now: leader.now)
+        try leader.reopen(isStartKnown: false)
+        leader.log.setTier(tier(0..<10))
+        #expect(leader.log.logStartOffset == 3)
+    }
+
     @Test func oldTimestampsInANewSegmentDoNotExpireTheTier() throws {
         let oldTier = RemoteTier(offsets: 0..<10, maxTimestamp: 5, durableEnd: 10)
         leader.log.setTier(oldTier)

@@ -148,6 +148,15 @@ public final class RemoteLogReader: BlockSource {
         }
     }
 
+    /// Downloads the batches of the block that has an offset.
+    public func readBlock(at offset: Int64, of pointer: RemotePointer, completion: @escaping RemoteCompletion<[UInt8]>)
+    {
+        let listed = orFail(completion) { [self] (blocks: [BlockLocation]) in
+            readBatches(of: blocks[0], completion: completion)
+        }
+        listBlocks(of: pointer, from: offset, completion: listed)
+    }
+
     private func readBatches(of block: BlockLocation, completion: @escaping RemoteCompletion<[UInt8]>) {
         let read = orFail(completion) { (batches: [UInt8]) in
             let misfit = RemoteError.damaged(block.range.object.key, reason: "does not fit its index")

@@ -1,0 +1,235 @@
+import MartletBugInjection
+import MartletBytes
+import MartletFiles
+import MartletRecords
+
+/// Builds new segments, with the batches of another copy in place of a range of this log. For the blocking pool.
+///
+/// The new files have temporary names, which recovery removes, until `Log.beginRepair` has them replace the old ones. So the log
+/// never has less than before, wherever a crash interrupts this.
+public struct SegmentRepair: Sendable {
+    /// What `store` has achieved.
+    public enum Progress: Sendable {
+        /// More batches are needed, from `nextOffset` on.
+        case incomplete
+        /// The new segments are durable. They may lack the end of the range, which then remains damaged.
+        case complete
+        /// The other copy has no batch that fits.
+        case failed
+        /// One of the copies has compacted the range further than the other. See `widened(upTo:in:)`.
+        case compactedDifferently
+    }
+
+    private let location: LogLocation
+    private let epochs: LeaderEpochCache
+    private let segmentLimit: Int64
+    private let firstSegment: Int64
+    private let isCompacted: Bool
+    private let damage: DamagedRange
+    /// `Log.generation` at the beginning. With another one the positions say nothing any more.
+    let generation: UInt64
+
+    /// The old bytes before `start` and from `end` on are kept.
+    private var start: LogCut
+    private(set) var end: LogCut
+    /// The first offset that is fetched.
+    private var firstOffset: Int64
+    /// The bytes that the old file of `end` had at the beginning. The log may append to it meanwhile.
+    private var knownSize: Int64
+    private let isInActiveSegment: Bool
+    private(set) var isWidened = false
+
+    /// The base offsets of the new segments.
+    private var newSegments: [Int64] = []
+    /// Where the next batch goes in the last of them.
+    private var position: Int64 = 0
+    /// The first offsets of the leader epochs in the fetched batches.
+    private(set) var fetchedEpochs = LeaderEpochCache()
+    /// The offset from which batches are needed.
+    public private(set) var nextOffset: Int64
+    private var fetchedBytes = 0
+
+    /// For the damaged range of a log that has this offset; nil if there is none, or its neighbours are not in the file yet.
+    public init?(_ log: Log, at offset: Int64) {
+        let segment = log.segments.segments[log.segments.index(containing: offset)]
+        guard let damage = segment.damage.first(where: { $0.offsets.contains(offset) }) else { return nil }
+        knownSize = log.storedSize(of: segment)
+        guard damage.positions.upperBound <= knownSize else { return nil }
+        self.damage = damage
+        location = log.location
+        epochs = log.epochs
+        segmentLimit = log.configuration.segmentLimit
+        firstSegment = log.firstSegmentOffset
+        isCompacted = log.isCompacted
+        generation = log.generation
+        isInActiveSegment = !segment.isSealed
+        firstOffset = max(damage.offsets.lowerBound, log.localStartOffset)
+        nextOffset = firstOffset
+        start = LogCut(
+            end: damage.offsets.lowerBound, segment: segment.baseOffset, position: damage.positions.lowerBound)
+        end = LogCut(end: damage.offsets.upperBound, segment: segment.baseOffset, position: damage.positions.upperBound)
+        // Records that are missing after a segment get a new one, so that the old one is not copied.
+        if segment.isSealed, start.position == knownSize {
+            start = LogCut(end: start.end, segment: start.end, position: 0)
+        }
+    }
+
+    /// The damaged offsets that the new segments have.
+    public var repairedOffsets: Range<Int64> { damage.offsets.clamped(to: firstOffset..<nextOffset) }
+
+    /// A repair that has not begun, and replaces the log from its start up to `cut`, or up to the end of the damage if that is
+    /// later. nil if this log is compacted beyond that, or has changed.
+    ///
+    /// A range of a compacted log fits only the copy that it comes from. Otherwise:
+    ///
+    /// 1. This replica has removed a value at offset 5, and later its tombstone at offset 50. The other one has both.
+    /// 2. The offsets 0 to 9 are repaired. The value is back, and nothing deletes it.
+    public func widened(upTo cut: LogCut, in log: Log) -> SegmentRepair? {
+        guard log.generation == generation, max(cut.end, end.end) >= log.cleanedOffset else { return nil }
+        guard var repair = SegmentRepair(log, at: firstOffset) else { return nil }
+        repair.isWidened = true
+        repair.start = LogCut(end: firstSegment, segment: firstSegment, position: 0)
+        repair.firstOffset = log.localStartOffset
+        repair.nextOffset = log.localStartOffset
+        if cut.end > end.end, let index = log.segments.index(of: cut.segment) {
+            repair.end = cut
+            repair.knownSize = max(log.storedSize(of: log.segments.segments[index]), cut.position)
+        }
+        return repair
+    }
+
+    // MARK: Fetched batches
+
+    /// Stores what the other copy has returned for `nextOffset`, up to the first batch that is damaged too, or that this log never
+    /// had. No bytes mean that it has nothing more.
+    ///
+    /// - Throws: if a new file cannot be written.
+    public mutating func store(_ records: UnsafeRawBufferPointer) throws(FileError) -> Progress {
+        let fetchOffset = nextOffset
+        try appendFittingBatches(of: records)
+        let hasAllBatches = nextOffset == end.end
+        if isCompacted, !isWidened, !PlantedBug.repairMixesCompactions.isOn {
+            let isLarger = fetchedBytes > damage.positions.count
+            let isSmaller = hasAllBatches && fetchedBytes < damage.positions.count
+            if isLarger || isSmaller { return .compactedDifferently }
+        }
+        if !hasAllBatches {
+            if nextOffset > fetchOffset { return .incomplete }
+            guard nextOffset > firstOffset, !isCompacted else { return .failed }
+            // The rest of the range becomes a gap between two segments, which recovery takes for damage again.
+            if isInActiveSegment || end.position < knownSize { _ = try beginSegment(at: end.end) }
+        }
+        try copyOldBytes(0..<start.position, of: start.segment, to: newSegments[0], at: 0)
+        try copyOldEnd(from: end.position, to: knownSize)
+        for segment in newSegments { try open(segment).sync() }
+        return .complete
+    }
+
+    private mutating func appendFittingBatches(of records: UnsafeRawBufferPointer) throws(FileError) {
+        var batches = RecordBatches(records)
+        var file: (any File)?
+        while nextOffset < end.end, let batch = try? batches.next() {
+            let header = batch.header
+            guard batch.isChecksumValid, header.hasPlausibleOffsets else { return }
+            // A block of the bucket may begin with earlier batches.
+            if header.nextOffset <= nextOffset { continue }
+            guard header.baseOffset <= nextOffset || isCompacted else { return }
+            guard header.baseOffset < end.end else { return try closeGap(in: &file) }
+            guard fits(header) else { return }
+            try append(batch.bytes, header, to: &file)
+            fetchedBytes += batch.bytes.count
+        }
+    }
+
+    private func fits(_ header: RecordBatchHeader) -> Bool {
+        guard header.nextOffset <= end.end, header.baseOffset >= lowestBaseOffset else { return false }
+        let epoch = LeaderEpoch(header.partitionLeaderEpoch)
+        if epochs.admits(epoch, at: header.lastOffset) { return true }
+        // Leader epochs that were rebuilt from the batches lack those that began within the damage.
+        guard let before = epochs.epoch(at: header.lastOffset), let after = epochs.epoch(at: damage.offsets.upperBound)
+        else {
+            return false
+        }
+        return damage.offsets.contains(header.lastOffset) && before < epoch && epoch <= after
+    }
+
+    /// The log's start may lie inside the first batch.
+    private var lowestBaseOffset: Int64 {
+        guard newSegments.isEmpty else { return nextOffset }
+        return start.segment == firstSegment && start.position == 0 ? 0 : start.end
+    }
+
+    /// Offsets that are missing at the end of a segment would be taken for damage again.
+    private mutating func closeGap(in file: inout (any File)?) throws(FileError) {
+        let last = end.end - 1
+        let header = RecordBatchHeader(emptyAt: last, leaderEpoch: (epochs.epoch(at: last) ?? .unknown).rawValue)
+        let batch = MutableBuffer(uninitializedCount: header.totalSize)
+        header.store(in: batch.bytes)
+        try append(UnsafeRawBufferPointer(batch.bytes), header, to: &file)
+    }
+
+    /// - Parameter file: that of the last new segment, if it is open.
+    private mutating func append(
+        _ batch: UnsafeRawBufferPointer, _ header: RecordBatchHeader, to file: inout (any File)?
+    ) throws(FileError) {
+        if newSegments.isEmpty {
+            file = try beginSegment(at: min(start.segment, header.baseOffset))
+            position = start.position
+        } else if position + Int64(batch.count) > segmentLimit || header.lastOffset - lastSegment > Int64(Int32.max) {
+            file = try beginSegment(at: nextOffset)
+        } else if file == nil {
+            file = try open(lastSegment)
+        }
+        try file?.writeAll([batch], at: position)
+        position += Int64(batch.count)
+        nextOffset = header.nextOffset
+        fetchedEpochs.assign(LeaderEpoch(header.partitionLeaderEpoch), startOffset: header.baseOffset)
+    }
+
+    // MARK: Files
+
+    private var lastSegment: Int64 { newSegments[newSegments.count - 1] }
+
+    private mutating func beginSegment(at offset: Int64) throws(FileError) -> any File {
+        newSegments.append(offset)
+        position = 0
+        return try open(offset, .replace)
+    }
+
+    private func open(_ segment: Int64, _ mode: OpenMode = .readWrite) throws(FileError) -> any File {
+        try location.fileSystem.open(location.path(segment, .log, LogFiles.temporarySuffix), mode)
+    }
+
+    private func copyOldEnd(from first: Int64, to size: Int64) throws(FileError) {
+        try copyOldBytes(first..<size, of: end.segment, to: lastSegment, at: position + first - end.position)
+    }
+
+    /// What the old file has lost meanwhile is missing in the new one too. Recovery finds that, and another repair follows.
+    private func copyOldBytes(_ positions: Range<Int64>, of old: Int64, to new: Int64, at target: Int64)
+        throws(FileError)
+    {
+        let path = location.path(old, .log)
+        guard !positions.isEmpty, try location.fileSystem.status(path) != nil else { return }
+        let file = try location.fileSystem.open(path, .read)
+        _ = try file.copy(positions, to: try open(new), shift: target - positions.lowerBound)
+    }
+
+    /// Adds what the log has appended since the repair began.
+    ///
+    /// - Parameter size: the bytes that the old file of `end` has now.
+    func catchUp(toSize size: Int64) throws(FileError) {
+        try copyOldEnd(from: knownSize, to: size)
+        try open(lastSegment).sync()
+    }
+
+    /// The last step of a complete repair.
+    var swap: SegmentSwap { SegmentSwap(newSegments: newSegments, endOffset: end.end) }
+
+    /// Removes the new files, unless they have begun to replace the old ones. If that fails, the next recovery does it.
+    public func abandon() {
+        guard (try? SegmentSwap.isPending(in: location)) == false else { return }
+        for segment in newSegments {
+            try? location.fileSystem.removeIfPresent(location.path(segment, .log, LogFiles.temporarySuffix))
+        }
+    }
+}

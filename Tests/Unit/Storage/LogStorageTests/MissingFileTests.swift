@@ -1,0 +1,181 @@
+import MartletBytes
+import MartletClocks
+import MartletFiles
+import MartletLogModels
+import MartletLogStorage
+import MartletRecords
+import MartletSimulatedDisk
+import MartletTestSupport
+import Testing
+
+/// Files that are lost or outdated, beside a replica that is intact.
+@Suite struct MissingFileTests {
+    let disk = SimulatedFileSystem()
+    let damaged: LogHarness
+    let good: LogHarness
+
+    init() throws {
+        damaged = try LogHarness(disk, "/t-0", configuration: .small)
+        good = try LogHarness(SimulatedFileSystem(), "/t-0", configuration: .small)
+        try disk.syncDirectory("/")
+    }
+
+    private func onBoth(_ body: (LogHarness) throws -> Void) rethrows { try [damaged, good].forEach(body) }
+
+    /// Appends the offsets 0 to 199, in several segments and leader epochs.
+    private func fill() throws {
+        try onBoth { harness in
+            for index in 0..<100 { try harness.append(Batch(count: 2, valueSize: 80), leaderEpoch: Int32(index / 25)) }
+        }
+    }
+
+    /// Removes all files of some segments, and returns their offsets.
+    @discardableResult
+    private func lose(segments: Range<Int>) throws -> Range<Int64> {
+        let bases = try damaged.names(".log").compactMap { Int64($0.prefix(20)) } + [damaged.log.logEndOffset]
+        let offsets = bases[segments.lowerBound]..<bases[segments.upperBound]
+        for name in try damaged.names()
+        where !name.hasSuffix(".start") && offsets.contains(Int64(name.prefix(20)) ?? -1) {
+            try disk.removeFile(damaged.path(name))
+        }
+        try disk.syncDirectory(damaged.directory)
+        return offsets
+    }
+
+    private func expectWhole(from offset: Int64 = 0) throws {
+        try damaged.reopen(logStartOffset: offset)
+        #expect(damaged.log.corruptOffsets.isEmpty)
+        #expect(try damaged.offsets(from: offset) == good.offsets(from: offset))
+        #expect((offset..<200).map(damaged.log.leaderEpoch) == (offset..<200).map(good.log.leaderEpoch))
+    }
+
+    @Test(arguments: [0..<1, 0..<3, 1..<2, 1..<4], [true, false])
+    func lostSegmentsAreDamage(segments: Range<Int>, hasSmallFiles: Bool) throws {
+        try fill()
+        let lost = try lose(segments: segments)
+        if !hasSmallFiles { try disk.removeFile(damaged.path("leader-epoch-checkpoint")) }
+        for cleanly in [true, false, true] {
+            try damaged.reopen(
+                cleanly: cleanly, recoveryPoint: 200, logStartOffset: hasSmallFiles ? 0 : nil,
+                isStartKnown: hasSmallFiles)
+            #expect(damaged.log.logStartOffset == 0)
+            #expect(damaged.log.corruptOffsets == [lost])
+        }
+        if case .bytes(let read) = damaged.read(from: 0) { #expect(read.nextOffset == lost.lowerBound) }
+        try damaged.repair(from: good)
+        try expectWhole()
+        #expect(try damaged.names(".log") == good.names(".log"))
+    }
+
+    @Test func deletedSegmentsAreNoDamageBesideAnOldCheckpoint() throws {
+        try fill()
+        damaged.log.deleteRecords(before: 51)
+        try #require(damaged.enforceRetention(now: damaged.now, highWatermark: 200)).rename()
+        try damaged.reopen(cleanly: false, recoveryPoint: 200, logStartOffset: 0)
+        #expect(damaged.log.logStartOffset == 51 && damaged.log.corruptOffsets.isEmpty)
+
+        let lost = try lose(segments: 0..<1)
+        try damaged.reopen(logStartOffset: 0)
+        #expect(damaged.log.corruptOffsets == [51..<lost.upperBound])
+        try damaged.repair(from: good)
+        try expectWhole(from: 51)
+    }
+
+    @Test func anOpenLogKeepsItsEndWithoutItsActiveSegment() throws {
+        try fill()
+        let lost = try lose(segments: (damaged.log.segmentCount - 1)..<damaged.log.segmentCount)
+        try damaged.apply(.rebuild(from: lost.lowerBound))
+        #expect(damaged.log.corruptOffsets == [lost])
+        try damaged.repair(from: good)
+        try expectWhole()
+    }
+
+    @Test func aCopyRepairsAsMuchAsItHas() throws {
+        try fill()
+        let lost = try lose(segments: 0..<2)
+        try damaged.reopen(logStartOffset: 0)
+        try damaged.repair(sourceEnd: 10) { $0 < 10 ? try good.bytes(from: $0, upTo: 10) : [] }
+        #expect(damaged.log.corruptOffsets == [10..<lost.upperBound])
+        try damaged.repair(from: good)
+        try expectWhole()
+    }
+
+    @Test(arguments: [true, false]) func outdatedLeaderEpochsAreRebuilt(cleanly: Bool) throws {
+        try fill()
+        let outdated = try damaged.content("leader-epoch-checkpoint")
+        try damaged.append(Batch(), leaderEpoch: 7)
+        try damaged.replace("leader-epoch-checkpoint", with: outdated)
+        try damaged.reopen(cleanly: cleanly, recoveryPoint: 201, recoveryEpoch: 7)
+        #expect(try damaged.offsets(from: 200) == [200...200])
+        #expect(damaged.log.latestLeaderEpoch == 7)
+        #expect(try damaged.content("leader-epoch-checkpoint") != outdated)
+    }
+
+    @Test func aLogWithoutItsEndForgetsTheProducersThere() throws {
+        try fill()
+        try damaged.append(Batch(producer: (7, 0, 0), isTransactional: true), leaderEpoch: 3)
+        _ = try damaged.log.close()?.perform()
+        try lose(segments: (damaged.log.segmentCount - 1)..<damaged.log.segmentCount)
+        try damaged.reopen(closing: false)
+        #expect(damaged.log.activeProducers.isEmpty)
+    }
+
+    @Test func aLostAbortMarkerCommitsNothing() throws {
+        try onBoth { harness in
+            try harness.append(Batch())
+            try harness.append(Batch(producer: (7, 0, 0), isTransactional: true))
+            try harness.roll()
+            try harness.end(.abort, 7)
+            try harness.roll()
+            try harness.append(Batch(producer: (7, 0, 1), isTransactional: true))
+            try harness.end(.commit, 7)
+        }
+        let lost = try lose(segments: 1..<2)
+        for _ in 0..<2 {
+            try damaged.reopen()
+            #expect(damaged.log.firstUndecidedOffset(from: 0) == 1)
+            #expect(damaged.log.firstUndecidedOffset(from: lost.upperBound) == nil)
+        }
+        try damaged.repair(from: good)
+        #expect(damaged.log.firstUndecidedOffset(from: 0) == nil)
+        #expect(damaged.log.abortedTransactions(from: 0, to: .max).map(\.firstOffset) == [1])
+        #expect(try damaged.names(".rebuild").isEmpty)
+    }
+
+    /// Only the damaged log has compacted a value and its tombstone away. It then loses the place of the value.
+    private func loseCompactedValue() throws {
+        try onBoth { harness in
+            harness.configuration.cleanupPolicy = .compact
+            harness.configuration.deleteRetentionMs = 0
+            harness.log.configure(harness.configuration)
+            try harness.append([Keyed("deleted", "1")])
+            for index in 0..<12 { try harness.append([Keyed("\(index)", String(repeating: "v", count: 900))]) }
+            try harness.append([Keyed("deleted", nil)])
+        }
+        for _ in 0..<2 {
+            try onBoth { try $0.roll() }
+            damaged.now.timestamp += 1_000
+            try damaged.compact()
+        }
+        try #require(try !damaged.records().contains { $0.key == "deleted" })
+        try lose(segments: 0..<1)
+        try damaged.reopen(logStartOffset: 0)
+        _ = damaged.settle(damaged.log.cut(before: damaged.log.logEndOffset))
+    }
+
+    @Test func aRepairBringsNoDeletedValueBackWhereverThePowerFails() throws {
+        var generator = SeededGenerator(seed: TestSettings.seed)
+        for changes in 0... {
+            let test = try MissingFileTests()
+            try test.loseCompactedValue()
+            test.disk.cutPower(afterChanges: changes)
+            let isDone = (try? test.damaged.repair(from: test.good)) != nil
+            let survivor = test.disk.crash(using: &generator)
+            let after = LogHarness(test.damaged.log, [], survivor, "/t-0", test.damaged.configuration)
+            try after.reopen(cleanly: false, recoveryPoint: test.good.log.logEndOffset, logStartOffset: 0)
+            if !isDone, !after.log.corruptOffsets.isEmpty { try after.repair(from: test.good) }
+            #expect(try after.table() == test.good.table(), "\(changes) changes")
+            if isDone { break }
+        }
+    }
+}
