@@ -21,7 +21,7 @@ struct OpenedDirectories: Sendable {
         do {
             // Formatted directories are opened first: they have the cluster's ID, which the others are opened with.
             let formatted = try paths.filter { path throws(FileError) in
-                try fileSystem.status("\(path)/\(LogDirectory.metaProperties)") != nil
+                try LogDirectory.isFormatted(path, fileSystem)
             }
             var clusterID: String?
             let unformatted = paths.filter { !formatted.contains($0) }

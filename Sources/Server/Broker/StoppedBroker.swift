@@ -26,7 +26,7 @@ package struct StoppedBroker {
     package func export(warn: (String) -> Void) throws -> BrokerExport {
         var export: BrokerExport?
         for path in configuration.logDirectories {
-            guard try fileSystem.status("\(path)/\(LogDirectory.metaProperties)") != nil else {
+            guard try LogDirectory.isFormatted(path, fileSystem) else {
                 warn("\(path) is left out: it has no \(LogDirectory.metaProperties)")
                 continue
             }

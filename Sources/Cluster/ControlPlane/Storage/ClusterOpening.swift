@@ -28,7 +28,7 @@ struct ClusterOpening {
             let files = context.directories.map { NewestEntryFile(in: $0.path, context.partitions.fileSystem) }
             // A directory that was missing in the last run has an older entry.
             let remembered = try files.compactMap { try $0.read() }.max { $0.position.offset < $1.position.offset }
-            hasFollowedBefore = remembered?.position.offset ?? -1 >= 0
+            hasFollowedBefore = try files.contains { try $0.exists() }
             store = ClusterStore(
                 context: context, etcd: try settings.makeClient(loop), settings: settings, follower: MetadataFollower(),
                 remembered: remembered, loop: loop, jobs: jobs

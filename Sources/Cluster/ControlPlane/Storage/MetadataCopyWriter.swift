@@ -37,7 +37,8 @@ final class MetadataCopyWriter {
             do throws(FileError) { if let content { try copy.write(content.copy, content.bytes) } } catch {
                 next.error = error
             }
-            do throws(FileError) { try entry.write(newest) } catch { next.error = next.error ?? error }
+            let level = content?.copy.image.formatLevel ?? .zero
+            do throws(FileError) { try entry.write(newest, at: level) } catch { next.error = next.error ?? error }
             if next.error == nil { next.written = newest }
             return next
         }

@@ -40,21 +40,21 @@ struct MetadataUpload {
         founder.onAvailability = { [notices] in notices.handle($0.map { .unavailable($0) } ?? .availableAgain) }
         founder.found(with: image) { found in
             switch found {
-            case .success(let entry): note(entry) { completion(found) }
+            case .success(let entry): note(entry, at: image.formatLevel) { completion(found) }
             case .failure: completion(found)
             }
         }
     }
 
     /// Nothing may be proposed in etcd before: without the files, a start that finds no log there would begin it again.
-    private func note(_ entry: AppliedEntry, completion: @escaping () -> Void) {
+    private func note(_ entry: AppliedEntry, at level: FormatLevel, completion: @escaping () -> Void) {
         jobs.run({ [files] in
-            Result { for file in files { try file.write(entry) } }
+            Result { for file in files { try file.write(entry, at: level) } }
         }) { written in
             guard case .failure(let error) = written else { return completion() }
             Logger(label: "controller").error(
                 "the move of the metadata waits: a log directory cannot be written", metadata: ["error": "\(error)"])
-            loop.schedule(after: MetadataUpload.pause) { note(entry, completion: completion) }
+            loop.schedule(after: MetadataUpload.pause) { note(entry, at: level, completion: completion) }
         }
     }
 }

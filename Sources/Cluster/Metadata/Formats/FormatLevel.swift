@@ -10,6 +10,7 @@
 /// | | A broker's protections and whether it has a bucket, in version 2 of its registration. |
 /// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |
 /// | | A version byte in the cursors and event ids of the HTTP API. |
+/// | 2 | A second copy of the entry in `metadata-entry-checkpoint`. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -25,6 +26,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether the cluster stores who changes the settings of a group.
     public var hasSettingAuthors: Bool { self >= .one }
+
+    /// Whether a broker's `metadata-entry-checkpoint` has its entry twice.
+    public var repeatsNewestEntry: Bool { self >= .two }
 
     /// Whether restore points include the brokers' defaults of retention.
     public var hasRetentionDefaults: Bool { self >= .one }

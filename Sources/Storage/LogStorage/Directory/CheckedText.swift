@@ -21,6 +21,8 @@ package enum CheckedText {
         return bytes[(start + mark.count)...].elementsEqual("\(hexadecimal(content))\n".utf8) ? content : nil
     }
 
+    static func hasValidChecksum(_ bytes: [UInt8]) -> Bool { decode(bytes).map { $0.count < bytes.count } ?? false }
+
     private static func hexadecimal(_ content: ArraySlice<UInt8>) -> String {
         let digits = String(content.withUnsafeBytes { CRC32C.of($0) }, radix: 16)
         return String(repeating: "0", count: digitCount - digits.utf8.count) + digits

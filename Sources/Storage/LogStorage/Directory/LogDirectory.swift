@@ -20,6 +20,8 @@ public struct LogDirectory: Sendable {
 
     /// The file with the ids of the cluster, the node and the directory.
     public static let metaProperties = "meta.properties"
+    /// It replaces `metaProperties` if that is lost or damaged.
+    static let metaPropertiesCopy = "meta.properties.copy"
     /// The file that a running broker has locked.
     public static let lockName = ".lock"
     static let cleanShutdown = ".kafka_cleanshutdown"
@@ -44,7 +46,7 @@ public struct LogDirectory: Sendable {
             guard let lock = try fileSystem.lock("\(path)/\(lockName)") else {
                 throw LogDirectoryError.inUse(path: path)
             }
-            let known = try read(path, fileSystem)
+            let known = try readMetaProperties(in: path, fileSystem).map { try parse($0, in: path) }
             if let known {
                 if let clusterID, clusterID != known.clusterID {
                     throw LogDirectoryError.otherCluster(path: path, found: known.clusterID, expected: clusterID)
@@ -81,6 +83,7 @@ public struct LogDirectory: Sendable {
                 "cluster.id=\(clusterID)\ndirectory.id=\(id)\nnode.id=\(nodeID)\nversion=\(LogDirectory.kafkaVersion)\n"
             try fileSystem.replace("\(path)/\(LogDirectory.metaProperties)", with: CheckedText.encode(text), sync: true)
         }
+        try restoreMetaProperties()
         if wasCleanShutdown { try fileSystem.removeIfPresent("\(path)/\(LogDirectory.cleanShutdown)") }
         // Also without a marker: a start that was killed may have removed it, and a power loss would bring it back.
         if !PlantedBug.cleanMarkerComesBack.isOn { try fileSystem.syncDirectory(path) }
@@ -163,12 +166,50 @@ extension LogDirectory {
     private static let kafkaVersion = "1"
     private static let writeAheadVersion = "1001"
 
-    private func setVersion(_ version: String) throws(FileError) {
-        let file = "\(path)/\(LogDirectory.metaProperties)"
-        guard let text = try fileSystem.readAll(file).flatMap(CheckedText.decode) else {
-            throw FileError("read", file, code: 5)
+    /// Whether a broker has used the directory.
+    ///
+    /// - Throws: if it cannot be read.
+    public static func isFormatted(_ path: String, _ fileSystem: any FileSystem) throws(FileError) -> Bool {
+        try readMetaProperties(in: path, fileSystem) != nil
+    }
+
+    /// The content of `meta.properties`, or that of its copy if it is lost or damaged.
+    private static func readMetaProperties(in path: String, _ fileSystem: any FileSystem) throws(FileError) -> [UInt8]?
+    {
+        let bytes = try fileSystem.readAll("\(path)/\(metaProperties)")
+        if let bytes {
+            // A later version's file has a checksum and cannot be parsed. One that was edited by hand is the other way round.
+            let isIntact = CheckedText.hasValidChecksum(bytes) || (try? parse(bytes, in: path)) != nil
+            if isIntact { return bytes }
+        }
+        guard let copy = try fileSystem.readAll("\(path)/\(metaPropertiesCopy)"), CheckedText.hasValidChecksum(copy)
+        else {
+            return bytes
+        }
+        return copy
+    }
+
+    /// Makes `meta.properties` and its copy equal, if there is space.
+    private func restoreMetaProperties() throws(FileError) {
+        let content = CheckedText.encode(try metaPropertiesText())
+        for file in ["\(path)/\(Self.metaProperties)", "\(path)/\(Self.metaPropertiesCopy)"] {
+            if try fileSystem.readAll(file) != content {
+                _ = try fileSystem.replaceUnlessDiskFull(file, with: content, sync: true)
+            }
+        }
+    }
+
+    private func metaPropertiesText() throws(FileError) -> String {
+        guard let text = try Self.readMetaProperties(in: path, fileSystem).flatMap(CheckedText.decode) else {
+            throw FileError("read", "\(path)/\(Self.metaProperties)", code: 5)
         }
         let lines = String(decoding: text, as: UTF8.self).split(separator: "\n")
+        return lines.map { "\($0)\n" }.joined()
+    }
+
+    private func setVersion(_ version: String) throws(FileError) {
+        let file = "\(path)/\(LogDirectory.metaProperties)"
+        let lines = try metaPropertiesText().split(separator: "\n")
         if lines.contains("version=\(version)") { return }
         let changed = lines.map { $0.hasPrefix("version=") ? "version=\(version)\n" : "\($0)\n" }.joined()
         guard try fileSystem.replaceUnlessDiskFull(file, with: CheckedText.encode(changed), sync: true) else {
@@ -183,8 +224,7 @@ extension LogDirectory {
         var id: UUID
     }
 
-    private static func read(_ path: String, _ fileSystem: any FileSystem) throws -> Meta? {
-        guard let bytes = try fileSystem.readAll("\(path)/\(metaProperties)") else { return nil }
+    private static func parse(_ bytes: [UInt8], in path: String) throws -> Meta {
         guard let text = CheckedText.decode(bytes) else {
             throw LogDirectoryError.badMeta(path: path, key: CheckedText.key)
         }

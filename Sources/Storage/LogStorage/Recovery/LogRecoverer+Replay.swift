@@ -262,7 +262,9 @@ extension LogRecoverer {
             at: position, expectedOffset: expectedOffset, limit: min(next ?? .max, segments[index].reach),
             end: next ?? recoveryPoint, location)
         reportDamage(range)
-        if range.offsets.overlaps(replayedTo..<Int64.max) { try markOpenTransactionsUndecided(before: range.offsets.lowerBound) }
+        if range.offsets.overlaps(replayedTo..<Int64.max) {
+            try markOpenTransactionsUndecided(before: range.offsets.lowerBound)
+        }
         if range.offsets.upperBound == next {
             // Whole segments may be missing here. Retention must not take their records for as old as this segment.
             segments[index].lastModified = max(segments[index].lastModified, segments[index + 1].lastModified)

@@ -68,6 +68,7 @@ struct LogDirectoryTests {
             #expect(throws: LogDirectoryError.foreign(path: temporary.path, name: name)) { try open() }
             try fileSystem.removeDirectory("\(temporary.path)/\(name)")
         }
+        try fileSystem.removeFile("\(temporary.path)/meta.properties.copy")
         _ = try fileSystem.open("\(temporary.path)/meta.properties", .replace)
         #expect(throws: LogDirectoryError.badMeta(path: temporary.path, key: "version")) { try open() }
     }

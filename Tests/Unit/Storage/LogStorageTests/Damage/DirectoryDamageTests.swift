@@ -26,8 +26,22 @@ struct DirectoryDamageTests {
         return SmallFileDamageTests.damages(of: content, (0..<8).map { 1 << $0 }, &sampler).compactMap(\.content)
     }
 
-    @Test func theDirectoryIsItsOwnOrRefused() throws {
+    @Test func theIdentityAndItsCopyRestoreEachOther() throws {
+        let disk = try disk()
+        for damaged in damages(of: try disk.content("/d/meta.properties")) {
+            for path in ["/d/meta.properties", "/d/meta.properties.copy"] {
+                try disk.open(path, .replace).writeAll(damaged, at: 0)
+                let directory = try LogDirectory.open("/d", disk, clusterID: nil, nodeID: 7, newID: .zero)
+                #expect(directory.id == id && directory.clusterID == "cluster")
+                try directory.takeOver()
+                directory.release()
+            }
+        }
+    }
+
+    @Test func withoutThatCopyTheDirectoryIsItsOwnOrRefused() throws {
         var disk = try disk()
+        try disk.removeFile("/d/meta.properties.copy")
         let path = "/d/meta.properties"
         let content = try disk.content(path)
         var refused = 0
