@@ -45,6 +45,7 @@ final class FetchContext {
     /// 2. Records arrive in partition B. No fetch is parked, so none is woken.
     /// 3. A has nothing, and the fetch parks. The records of B wait until its time is up.
     var arrivedBytes = 0
+    let copies = FetchCopies()
 
     init(id: Int32, usesTopicIDs: Bool, isPrivileged: Bool, now: MonotonicTime) {
         self.id = id

@@ -81,6 +81,7 @@ final class FetchOperation: ParkedFetch {
         if state == .parked { session.usage.resumeTiming() }
         state = .reading
         context.arrivedBytes = 0
+        context.copies.reset()
         var reads = exchange(&manager.spare.reads, with: [])
         if request.isFull {
             for interest in context.partitions.all { reads.append(PartitionRead(interest)) }
@@ -145,7 +146,8 @@ final class FetchOperation: ParkedFetch {
             read.source = .here(hosted)
             // The partition is read even if the byte budget is used up: the response needs its offsets and errors.
             // The first batch of a response may exceed the budget, or a large one would block its consumer (KIP-74).
-            let reader = hosted.reader(wanted, request.options, budget: budget, atLeastOneBatch: bytesBefore == 0)
+            let reader = hosted.reader(
+                wanted, request.options, budget: budget, atLeastOneBatch: bytesBefore == 0, copies: context.copies)
             guard let pending = reader.read(into: &read.fetched, rack: request.rack) else { return nil }
             return .disk(pending, bytesBefore: bytesBefore)
         case .shard(let owner):
@@ -169,12 +171,14 @@ final class FetchOperation: ParkedFetch {
         let wanted = unfinished[index].interest.target.wanted
         let options = request.options
         let rack = request.rack
+        // The first partition is never left out. Otherwise a faster shard could use up the limit of every response.
+        let copies = index == 0 ? nil : context.copies
         manager.host.call(owner, topicID, wanted.index, mustLead: false) { served, reply in
             switch served {
             case .success(let hosted):
                 // The owner cannot know whether its records will be the first. If they do not fit, `trim` leaves them
                 // out.
-                let reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: true)
+                let reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: true, copies: copies)
                 reader.read(rack: rack, completion: reply)
             case .failure(let refused): reply(FetchedPartition(index: wanted.index, error: refused.error))
             }

@@ -107,7 +107,8 @@ struct FetchResponseBuilder {
         }
         sentBytes = fetched.sendableCount
         fileBytes += sentBytes
-        connection.sendFile(read.storedFile, descriptor: descriptor, position: read.position, count: sentBytes)
+        let owner = LeasedFile(file: read.storedFile, lease: fetched.lease)
+        connection.sendFile(owner, descriptor: descriptor, position: read.position, count: sentBytes)
     }
 
     private mutating func endPartition(_ fetched: inout FetchedPartition, into output: inout ByteWriter) throws {
@@ -132,5 +133,20 @@ struct FetchResponseBuilder {
                 return count
             }
         }
+    }
+}
+
+/// Keeps a file and its lease until the connection has sent the records.
+private final class LeasedFile: SimulatedFileSource {
+    private let file: any File
+    private let lease: FileLease?
+
+    init(file: any File, lease: FileLease?) {
+        self.file = file
+        self.lease = lease
+    }
+
+    func copyBytes(at position: Int64, into buffer: UnsafeMutableRawBufferPointer) -> Int? {
+        (file as? any SimulatedFileSource)?.copyBytes(at: position, into: buffer)
     }
 }

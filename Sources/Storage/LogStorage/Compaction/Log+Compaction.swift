@@ -39,6 +39,7 @@ private struct CompactionLimits: Sendable {
         guard let endTimestamp else { return }
         let location = set.location
         for index in set.segments.indices.dropLast() where set.segments[index].nextOffset > firstDirtyOffset {
+            set.willRead(index)
             guard try set.segments[index].isOlder(than: endTimestamp, location, mode) else { return }
         }
     }
@@ -177,6 +178,7 @@ extension SegmentSet {
     fileprivate mutating func earliestTimestamp(from offset: Int64, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
         var earliest: Int64?
         for index in segments.indices.dropLast() where segments[index].nextOffset > offset {
+            willRead(index)
             guard let first = try segments[index].loadFirstTimestamp(location, mode) else { continue }
             let time = first > 0 ? first : segments[index].createdAt.timestamp
             earliest = min(earliest ?? time, time)

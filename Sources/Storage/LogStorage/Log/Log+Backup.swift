@@ -52,7 +52,9 @@ extension Log {
                     offset: offset, maximumBytes: budget, upTo: end, atLeastOneBatch: reads.isEmpty, epochs: epochs)
                 switch try segments.read(request, mode) {
                 case .bytes(let read):
-                    reads.append(read)
+                    // The range may have thousands of segments. All but the first are copied, which is work for the pool.
+                    if !reads.isEmpty, mode == .cached { throw .needsDisk }
+                    reads.append(reads.isEmpty ? read : try read.copied(mode))
                     offset = read.nextOffset
                     budget -= read.count
                 case .offsetOutOfRange: return .deleted

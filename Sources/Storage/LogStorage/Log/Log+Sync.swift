@@ -139,6 +139,6 @@ extension Segment {
         offsetIndex.stored(offsetIndex.pending.count)
         timeIndex.stored(timeIndex.pending.count)
         storedAbortedTransactions = abortedTransactions.count
-        closeIndexes()
+        if isSealed { closeFiles() } else { closeIndexes() }
     }
 }

@@ -102,11 +102,18 @@ public enum LogQueryResult<Value: Sendable>: Sendable {
 public struct LogJob<Value: Sendable>: Sendable {
     typealias Query = @Sendable (inout SegmentSet, ReadMode) throws(ReadFailure) -> Value
 
-    let segments: SegmentSet
+    var segments: SegmentSet
     let query: Query
     /// nil for a query that came while the log was being truncated: the job does nothing, and `finish` repeats the
     /// query.
     let generation: UInt64?
+
+    /// The same job, which keeps no file open while it waits for its turn.
+    public func withoutOpenFiles() -> LogJob {
+        var job = self
+        job.segments.closeFiles()
+        return job
+    }
 
     /// Blocks until the disk has done the read.
     public func run() -> LogJobResult<Value> {
@@ -131,6 +138,14 @@ public struct LogJobResult<Value: Sendable>: Sendable {
     let job: LogJob<Value>
     let segments: SegmentSet
     let outcome: Result<Value, FileError>
+
+    init(job: LogJob<Value>, segments: consuming SegmentSet, outcome: Result<Value, FileError>) {
+        // The results of many jobs may wait for a busy shard.
+        segments.closeFiles()
+        self.job = job
+        self.segments = segments
+        self.outcome = outcome
+    }
 }
 
 extension Log {
@@ -139,14 +154,18 @@ extension Log {
     /// - Parameters:
     ///   - maximumBytes: the most that is returned, but for the first batch when `atLeastOneBatch`.
     ///   - upTo: the offset at which readers of this kind have to stop (high watermark, last stable offset, log end).
+    ///   - copyLimit: if given, the result has a copy of the batches and keeps no file open. It is empty if the limit has
+    ///     been reached.
     public func read(
-        from offset: Int64, maximumBytes: Int, upTo: Int64, atLeastOneBatch: Bool = true
+        from offset: Int64, maximumBytes: Int, upTo: Int64, atLeastOneBatch: Bool = true,
+        copyingWithin copyLimit: (any CopyLimit)? = nil
     ) -> LogQueryResult<LogReadOutcome> {
         guard offset >= localStartOffset, offset <= logEndOffset else { return .ready(.offsetOutOfRange) }
         let request = ReadRequest(
             offset: offset, maximumBytes: max(maximumBytes, 0), upTo: min(upTo, writtenOffset),
             atLeastOneBatch: atLeastOneBatch, epochs: epochs)
         if request.offset >= request.upTo { return .ready(.empty) }
+        if let copyLimit { return copy(request, within: copyLimit) }
         if buffer.isEmpty { return read(request) }
         let result = includingBuffer { read(request) }
         guard case .ready(.bytes(let found)) = result else { return result }
@@ -240,6 +259,7 @@ extension SegmentSet {
                 index += 1
                 continue
             }
+            willRead(index)
             switch try segments[index].read(request, hints: hints, location, mode) {
             case .none: index += 1
             case .tooLarge: return .empty

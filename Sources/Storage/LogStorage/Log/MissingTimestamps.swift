@@ -74,6 +74,7 @@ extension SegmentSet {
         for index in index(containing: offsets.lowerBound)..<segments.count {
             guard segments[index].baseOffset < offsets.upperBound else { break }
             guard segments[index].lastModified >= time else { continue }
+            willRead(index)
             try segments[index].findMissingTimestamps(below: offsets.upperBound, location, mode)
             if let first = segments[index].firstOffsetWithoutTimestamp, first < offsets.upperBound {
                 return max(first, offsets.lowerBound)

@@ -56,6 +56,7 @@ extension SegmentSet {
         atOrAfter timestamp: Int64, from start: Int64, _ epochs: LeaderEpochCache, _ mode: ReadMode
     ) throws(ReadFailure) -> TimestampedOffset? {
         for index in index(containing: start)..<segments.count {
+            willRead(index)
             try segments[index].confirmNewestTime(location, mode)
             guard segments[index].maxTimestamp >= timestamp else { continue }
             guard var found = try segments[index].first(atOrAfter: timestamp, from: start, location, mode) else {
@@ -84,6 +85,7 @@ extension SegmentSet {
 
     private mutating func firstRecord(from offset: Int64, _ mode: ReadMode) throws(ReadFailure) -> DataRecord? {
         for index in index(containing: offset)..<segments.count {
+            willRead(index)
             if let found = try segments[index].firstRecord(from: offset, location, mode) { return found }
         }
         return nil
@@ -93,9 +95,13 @@ extension SegmentSet {
     fileprivate mutating func maxTimestamp(from start: Int64, _ mode: ReadMode) throws(ReadFailure) -> Int64? {
         let first = index(containing: start)
         var largest: Int64 = -1
-        for index in first..<segments.count { try segments[index].confirmNewestTime(location, mode) }
+        for index in first..<segments.count {
+            willRead(index)
+            try segments[index].confirmNewestTime(location, mode)
+        }
         for segment in segments[(first + 1)...] { largest = max(largest, segment.maxTimestamp) }
         if segments[first].maxTimestamp > largest {
+            willRead(first)
             largest = max(largest, try segments[first].maxTimestamp(from: start, location, mode))
         }
         return largest < 0 ? nil : largest
@@ -238,6 +244,7 @@ extension SegmentSet {
     /// Confirms the `retentionTimestamp` of the oldest segments, up to the first one that retention by time would keep.
     mutating func confirmTimes(before limit: Int64, _ mode: ReadMode) throws(ReadFailure) {
         for index in segments.indices {
+            willRead(index)
             if segments[index].isSealed { try segments[index].confirmNewestTime(location, mode) }
             guard try segments[index].isOlder(than: limit, location, mode) else { return }
         }

@@ -23,6 +23,7 @@ extension LogRecoverer {
             } else if segments[index].hasBadIndexes {
                 try rebuild(index)
             }
+            segments[index].closeFiles()
             index += 1
         }
         return true

@@ -257,7 +257,7 @@ extension LogRecoverer {
     private func openIndexes(of segment: inout Segment) throws(ReadFailure) {
         let offsetFile = try segment.openOffsetIndex(location)
         let timeFile = try segment.openTimeIndex(location)
-        defer { segment.closeIndexes() }
+        defer { segment.closeFiles() }
         segment.offsetIndex = try SparseIndex(reading: offsetFile)
         segment.timeIndex = try SparseIndex(reading: timeFile)
         segment.isNewestTimeConfirmed = segment.isEmpty

@@ -4,9 +4,13 @@ import MartletFiles
 ///
 /// A value: a copy of it serves queries on the blocking pool while the log changes its own.
 struct SegmentSet: Sendable {
+    private static let mostOpenSealedSegments = 4
+
     let location: LogLocation
     var segments: [Segment]
     var hints = PositionHints()
+    /// The base offsets of the sealed segments that reads may have opened, in the order of their opening.
+    var openSealedSegments: [Int64] = []
 
     var active: Segment {
         _read { yield segments[segments.count - 1] }
@@ -27,6 +31,24 @@ struct SegmentSet: Sendable {
     func index(of baseOffset: Int64) -> Int? {
         let index = index(containing: baseOffset)
         return segments[index].baseOffset == baseOffset ? index : nil
+    }
+
+    /// To be called before a segment is read. It closes the files of an earlier one, because one query can go through more
+    /// segments than the process may have open files.
+    mutating func willRead(_ index: Int) {
+        guard segments[index].isSealed, !openSealedSegments.contains(segments[index].baseOffset) else { return }
+        openSealedSegments.append(segments[index].baseOffset)
+        guard openSealedSegments.count > Self.mostOpenSealedSegments else { return }
+        let oldest = openSealedSegments.removeFirst()
+        // A segment with unsynced writes is closed after its sync.
+        if let closing = self.index(of: oldest), !segments[closing].isDirty { segments[closing].closeFiles() }
+    }
+
+    /// Closes the files of a job's copy. One that includes the log's buffer stays, since it could not be opened again.
+    mutating func closeFiles() {
+        for index in segments.indices where segments[index].openFiles > 0 && !(segments[index].log is PatchedFile) {
+            segments[index].closeFiles()
+        }
     }
 
     /// Bytes of all segments.

@@ -1,3 +1,4 @@
+import MartletBugInjection
 public import MartletBytes
 public import MartletDiskScheduler
 public import MartletFiles
@@ -19,8 +20,9 @@ public struct PartitionEnvironment: Sendable {
     /// Log directories in the order of the configuration; `diskThreads` has one for each.
     public let directories: [BrokerDirectory]
     public let diskThreads: [DiskThreads]
-    /// How many files the logs of all shards may have open.
+    /// How many files the logs of all shards may have open, besides those of `fileLeases`.
     public let openFileLimit: Int
+    let fileLeases: FileLeases
     public let progress: OpeningProgress
 
     public init(
@@ -36,7 +38,8 @@ public struct PartitionEnvironment: Sendable {
         compaction = CompactionShare(pool: compactors)
         self.directories = directories
         self.diskThreads = diskThreads
-        self.openFileLimit = openFileLimit
+        fileLeases = FileLeases(limit: Threshold.openLogFiles.isSmall ? 1 : openFileLimit / 8)
+        self.openFileLimit = openFileLimit - fileLeases.limit
         self.progress = progress
     }
 

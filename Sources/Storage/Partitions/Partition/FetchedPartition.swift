@@ -9,6 +9,8 @@ public struct FetchedPartition: Sendable {
     /// An error, or the partition's offsets.
     public var header: FetchResponsePartition
     public private(set) var records: FetchedRecords?
+    /// Has to be kept as long as the file of the records.
+    public private(set) var lease: FileLease?
     /// The size of the records.
     public private(set) var byteCount = 0
     /// How many bytes at their beginning the kernel could send from a file.
@@ -33,7 +35,8 @@ public struct FetchedPartition: Sendable {
         header = FetchResponsePartition(index: index, errorCode: error, abortedTransactions: [])
     }
 
-    mutating func add(_ read: LogRead) {
+    mutating func add(_ read: LogRead, lease: FileLease?) {
+        self.lease = lease
         byteCount = read.count
         records = .file(read)
         sendableCount = read.storedFile.descriptor == nil ? 0 : read.storedCount
@@ -47,6 +50,7 @@ public struct FetchedPartition: Sendable {
     /// Drops the records, because the response has no space for them.
     public mutating func leaveOut() {
         records = nil
+        lease = nil
         byteCount = 0
         sendableCount = 0
         wasLeftOut = true

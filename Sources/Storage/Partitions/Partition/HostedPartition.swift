@@ -70,15 +70,25 @@ public final class HostedPartition {
     public func runQuery<Value>(
         _ query: LogQueryResult<Value>, completion: @escaping (Result<Value, FileError>) -> Void
     ) {
+        countOpenFiles()
         switch query {
         case .ready(let value): completion(.success(value))
         case .failed(let error): completion(.failure(error))
-        case .needsDisk(let job):
-            resources.runOnPool({ job.run() }) { [self] result in
+        case .needsDisk(let planned):
+            let lease = resources.environment.fileLeases.take()
+            let job = lease == nil ? planned.withoutOpenFiles() : planned
+            resources.runOnPool({ withExtendedLifetime(lease) { job.run() } }) { [self] result in
                 let resume = { [self] in runQuery(log.finish(result), completion: completion) }
                 if log.isTruncating { status.postponedQueries.append(resume) } else { resume() }
             }
         }
+    }
+
+    /// Counts the files that a query has opened. One request can query more logs than there may be open files.
+    func countOpenFiles() {
+        guard !replica.isClosed, log.openFileCount > 0 else { return }
+        resources.disk.descriptors.touch(log)
+        resources.disk.descriptors.trimIfUrgent()
     }
 
     public var retention: PartitionRetention { PartitionRetention(hosted: self) }

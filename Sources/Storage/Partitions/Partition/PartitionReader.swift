@@ -15,13 +15,15 @@ extension HostedPartition {
     /// - Parameters:
     ///   - budget: bytes that the response still has space for.
     ///   - atLeastOneBatch: return the first batch even where it is larger than the limits (KIP-74).
+    ///   - copies: the count that this read shares with the others of its fetch, if any.
     public func reader(
-        _ wanted: FetchPartition, _ options: FetchOptions, budget: Int, atLeastOneBatch: Bool
+        _ wanted: FetchPartition, _ options: FetchOptions, budget: Int, atLeastOneBatch: Bool,
+        copies: FetchCopies? = nil
     ) -> PartitionReader {
         PartitionReader(
             hosted: self, wanted: wanted, options: options,
             byteLimit: min(budget, Int(max(wanted.partitionMaxBytes, 0))),
-            atLeastOneBatch: atLeastOneBatch)
+            atLeastOneBatch: atLeastOneBatch, copies: copies)
     }
 
     /// The largest leader epoch not above `epoch` that has records here, and the offset at which it ended. The present
@@ -42,6 +44,9 @@ public struct PartitionReader {
     fileprivate let options: FetchOptions
     fileprivate let byteLimit: Int
     fileprivate let atLeastOneBatch: Bool
+    fileprivate let copies: FetchCopies?
+    /// Set for a read from the log that may keep its file open.
+    fileprivate var lease: FileLease?
 
     private var log: Log { hosted.log }
     /// The broker that follows; nil for a consumer.
@@ -149,9 +154,18 @@ public struct PartitionReader {
             accountForRecords(in: &fetched, upTo: bound)
             return nil
         }
+        var reader = self
+        reader.lease = hosted.resources.environment.fileLeases.take()
+        return reader.readLog(upTo: bound, into: &fetched)
+    }
+
+    private func readLog(upTo bound: Int64, into fetched: inout FetchedPartition) -> PendingRead? {
+        hosted.resources.disk.descriptors.trimIfUrgent()
         hosted.resources.disk.descriptors.touch(log)
+        let copyLimit: FetchCopies? = lease == nil ? copies ?? FetchCopies() : nil
         switch log.read(
-            from: wanted.fetchOffset, maximumBytes: byteLimit, upTo: bound, atLeastOneBatch: atLeastOneBatch)
+            from: wanted.fetchOffset, maximumBytes: byteLimit, upTo: bound, atLeastOneBatch: atLeastOneBatch,
+            copyingWithin: copyLimit)
         {
         case .ready(.bytes(let read)):
             guard isCached(read) else { return PendingRead(self, .ready(.bytes(read))) }
@@ -290,7 +304,7 @@ public struct PartitionReader {
     private func add(_ read: LogRead, to fetched: inout FetchedPartition) {
         // The reader has caught up, and comes back for what is written next.
         if read.nextOffset >= bound(of: &fetched) { hosted.tail.visited() }
-        fetched.add(read)
+        fetched.add(read, lease: lease)
         accountForRecords(in: &fetched, upTo: read.nextOffset)
     }
 

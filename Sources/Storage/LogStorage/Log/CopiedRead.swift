@@ -1,0 +1,74 @@
+import MartletBytes
+import MartletFiles
+
+/// Limits the memory that several reads take for copies of their batches. It is used on any thread.
+public protocol CopyLimit: AnyObject, Sendable {
+    var isReached: Bool { get }
+    func countCopy(bytes: Int)
+}
+
+extension Log {
+    func copy(_ request: ReadRequest, within limit: any CopyLimit) -> LogQueryResult<LogReadOutcome> {
+        beginQuery { (segments, mode) throws(ReadFailure) in
+            if limit.isReached { return .empty }
+            let outcome = try segments.read(request, mode)
+            guard case .bytes(let read) = outcome else { return outcome }
+            let copy = try read.copied(mode)
+            limit.countCopy(bytes: copy.count)
+            return .bytes(copy)
+        }
+    }
+}
+
+extension LogRead {
+    /// The same read with its bytes in memory, so that it does not keep the segment's file open.
+    func copied(_ mode: ReadMode) throws(ReadFailure) -> LogRead {
+        let path = segment.file.path
+        let memory = MutableBuffer(uninitializedCount: count)
+        let copiedCount = try segment.file.read(into: memory.bytes, at: position, mode)
+        // A file that ends too early counts as an I/O error (EIO).
+        guard copiedCount == count else { throw .file(FileError("read", path, code: 5)) }
+        let range = CopiedRange(path: path, start: position, content: memory.freeze())
+        var copy = self
+        copy.segment = SegmentRef(file: range, baseOffset: segment.baseOffset)
+        return copy
+    }
+}
+
+/// A range of a file in memory. Only that range can be read, and nothing can be written.
+private final class CopiedRange: File {
+    let path: String
+    private let start: Int64
+    private let content: Buffer
+
+    init(path: String, start: Int64, content: Buffer) {
+        self.path = path
+        self.start = start
+        self.content = content
+    }
+
+    var descriptor: Int32? { nil }
+
+    func size() -> Int64 { start + Int64(content.count) }
+
+    func read(into buffer: UnsafeMutableRawBufferPointer, at position: Int64) -> Int {
+        precondition(position >= start, "a reader stays within its batches")
+        return content.withUnsafeBytes { bytes in
+            let part = bytes.dropFirst(Int(position - start)).prefix(buffer.count)
+            buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: part))
+            return part.count
+        }
+    }
+
+    func readCached(into buffer: UnsafeMutableRawBufferPointer, at position: Int64) -> Int? {
+        read(into: buffer, at: position)
+    }
+
+    func write(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) -> Int { throw readOnly }
+    func sync() throws(FileError) { throw readOnly }
+    func truncate(to size: Int64) throws(FileError) { throw readOnly }
+    func allocate(at position: Int64, count: Int64) throws(FileError) { throw readOnly }
+
+    /// EBADF, as for a file that was opened for reading.
+    private var readOnly: FileError { FileError("write", path, code: 9) }
+}
