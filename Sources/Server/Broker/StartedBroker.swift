@@ -115,8 +115,8 @@ package struct StartedBroker: Sendable {
     /// Closes the partitions, then the log directories, then the metadata log.
     private func closeLogs(completion: @escaping @Sendable (_ isClean: Bool) -> Void) {
         let logsClosed = JointOutcome(of: shards.count) { [self] areLogsDurable in
-            closeDirectoryManagers { [control] in
-                control.post(.close { isStored in completion(isStored && areLogsDurable) })
+            closeDirectoryManagers { [control] areCheckpointsStored in
+                control.post(.close { isStored in completion(isStored && areLogsDurable && areCheckpointsStored) })
             }
         }
         for mailbox in shards {
@@ -124,10 +124,11 @@ package struct StartedBroker: Sendable {
         }
     }
 
-    /// Writes the final checkpoint files of each log directory, which record where the logs end.
-    private func closeDirectoryManagers(completion: @escaping @Sendable () -> Void) {
-        let closed = JointOutcome(of: threads.directoryManagers.count) { _ in completion() }
-        for directoryManager in threads.directoryManagers { directoryManager.close { closed.put(true) } }
+    /// Writes the final checkpoint files of each log directory, which record where the logs end. A stop without them
+    /// is not clean, because the next start would take an old recovery point for the end of its log.
+    private func closeDirectoryManagers(completion: @escaping @Sendable (_ areStored: Bool) -> Void) {
+        let closed = JointOutcome(of: threads.directoryManagers.count) { completion($0) }
+        for directoryManager in threads.directoryManagers { directoryManager.close { closed.put($0) } }
     }
 
     /// Ends the threads after `end`, records a clean stop in the directories if `isClean` is true, and releases their

@@ -153,7 +153,7 @@ extension Log {
         var check = RetentionCheck(of: self, now: now, scope: scope, isDiskFull: isDiskFull)
         var deleted: [DeletedSegment] = []
         for segment in segments.segments {
-            guard segment.isSealed || segment.size > 0 && staged.isEmpty, !segment.needsSealing,
+            guard segment.isSealed || segment.size > 0 && staged.isEmpty, !awaitsSealing(segment),
                 segment.nextOffset <= min(highWatermark, retainedOffset ?? .max),
                 let reason = check.reason(toDelete: segment)
             else { break }
@@ -169,6 +169,12 @@ extension Log {
         guard let newStart = deleted.last?.nextOffset else { return nil }
         if deleted.count == segments.segments.count { replaceActive(now: now) }
         return remove(deleted, newStart: max(newStart, localStartOffset))
+    }
+
+    /// A rolled segment is deleted only after the sync that completes its indexes, unless these have found no space.
+    private func awaitsSealing(_ segment: Segment) -> Bool {
+        let lacksOnlySpace = syncState.hasRemainder && segment.nextOffset <= syncedOffset
+        return segment.needsSealing && !lacksOnlySpace
     }
 
     /// Begins a new segment if all others are deleted. Those no longer need to be sealed.

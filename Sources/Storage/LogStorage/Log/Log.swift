@@ -32,7 +32,7 @@ public final class Log {
     /// All records below are synced in their segments.
     @inlinable public var syncedOffset: Int64 { syncState.syncedOffset }
     /// Recovery does not read below this offset: everything there is durable, including the small files about it. It is
-    /// lower than `syncedOffset` only after a sync that met a full disk.
+    /// lower than `syncedOffset` only after a sync or a recovery that met a full disk.
     public var recoveryPoint: Int64 { syncState.recoveryPoint }
     /// Whether `retire` was called.
     public private(set) var isRetired = false
@@ -82,7 +82,7 @@ public final class Log {
         segments = recovered.segments
         producers = recovered.producers
         epochs = recovered.epochs
-        snapshots = SnapshotSchedule(offsets: recovered.snapshotOffsets)
+        snapshots = SnapshotSchedule(recovered)
         hasGaps = recovered.hasGaps
         cleanedOffset = recovered.cleanedOffset
     }

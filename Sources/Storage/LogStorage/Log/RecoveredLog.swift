@@ -35,6 +35,8 @@ public struct RecoveredLog: Sendable {
     /// Whether a follower's log may have gaps behind its recovery point.
     var hasGaps = false
     var deferredSync = DeferredSync.none
+    /// nil if recovery has written all its files.
+    var remainder: RecoveryRemainder?
 
     /// Whether the log must not be used before `LogRecovery.sync`.
     public var needsSync: Bool { deferredSync != .none }
@@ -46,4 +48,12 @@ public struct RecoveredLog: Sendable {
         /// The leader epochs are in a temporary file as well, which gets its name after that sync.
         case filesAndLeaderEpochs
     }
+}
+
+/// What a recovery could not write because the disk was full. The log opens all the same, since only an open log can free
+/// space. As after a `SyncRemainder`, its next sync writes these files, the leader epochs and the missing index entries.
+struct RecoveryRemainder: Sendable {
+    /// The recovery point stays here until then, so that another recovery would find out the same.
+    var recoveryPoint: Int64
+    var snapshots: [WaitingSnapshot]
 }

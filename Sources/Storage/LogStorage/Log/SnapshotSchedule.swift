@@ -16,10 +16,13 @@ struct SnapshotSchedule {
 
     /// The offsets that name snapshot files, lowest first.
     private(set) var offsets: [Int64]
-    private var waiting: [WaitingSnapshot] = []
+    private var waiting: [WaitingSnapshot]
     private var bytesSinceLast: Int64 = 0
 
-    init(offsets: [Int64]) { self.offsets = offsets }
+    init(_ recovered: RecoveredLog) {
+        waiting = recovered.remainder?.snapshots ?? []
+        offsets = recovered.snapshotOffsets
+    }
 
     var isDue: Bool { bytesSinceLast >= SnapshotSchedule.interval }
     var hasWaiting: Bool { !waiting.isEmpty }
@@ -39,6 +42,7 @@ struct SnapshotSchedule {
         let new = waiting.filter { $0.offset <= offset }
         waiting.removeAll { $0.offset <= offset }
         for snapshot in new where !offsets.contains(snapshot.offset) { offsets.append(snapshot.offset) }
+        if !new.isEmpty { offsets.sort() }
         let obsolete = offsets.dropLast(2).filter { !beginsSegment($0) }
         offsets.removeAll { obsolete.contains($0) }
         return (new, obsolete)
@@ -56,7 +60,7 @@ struct SnapshotSchedule {
         let obsolete = offsets.filter { $0 < first }
         offsets.removeAll { $0 < first }
         let new = waiting.first { $0.offset == first }
-        if new != nil { offsets.append(first) }
+        if new != nil, offsets.first != first { offsets.insert(first, at: 0) }
         waiting.removeAll { $0.offset <= first }
         return (new, obsolete)
     }

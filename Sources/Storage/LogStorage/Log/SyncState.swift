@@ -25,6 +25,8 @@ struct SyncState {
     @usableFromInline private(set) var syncedOffset: Int64
     private(set) var recoveryPoint: Int64
     private(set) var isSyncInFlight = false
+    /// Whether the last sync, or the recovery, has left files unwritten because the disk was full.
+    private(set) var hasRemainder: Bool
     var dirty = DirtyFiles()
     var writeAhead = WriteAheadState()
     /// Whether the names of all segments were synced.
@@ -36,7 +38,9 @@ struct SyncState {
         writtenOffset = recovered.logEndOffset
         durableOffset = recovered.syncedOffset
         syncedOffset = recovered.syncedOffset
-        recoveryPoint = recovered.syncedOffset
+        recoveryPoint = recovered.remainder?.recoveryPoint ?? recovered.syncedOffset
+        hasRemainder = recovered.remainder != nil
+        dirty.leaderEpochs = hasRemainder
         checkOffsets()
     }
 
@@ -123,7 +127,8 @@ struct SyncState {
         isSyncInFlight = false
         syncedOffset = max(syncedOffset, offset)
         durableOffset = writeAhead.confirmedEnd(from: max(durableOffset, syncedOffset))
-        if remainder == .none { recoveryPoint = syncedOffset }
+        hasRemainder = remainder != .none
+        if !hasRemainder { recoveryPoint = syncedOffset }
         if remainder.hasLeaderEpochs { dirty.leaderEpochs = true }
         if includedDirectory { areNamesDurable = !dirty.directory }
         checkOffsets()

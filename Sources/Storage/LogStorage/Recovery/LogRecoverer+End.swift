@@ -13,7 +13,17 @@ extension LogRecoverer {
         let next = try Segment.nextBatch(in: file, from: position + 1, to: end, offsets: offset..<Int64.max)
         var hasValidBatchBehind = next != nil
         var bytes = end - position
-        let name = try keepCut(file, position..<end, offset)
+        var name: String?
+        do throws(ReadFailure) {
+            name = try keepCut(file, position..<end, offset)
+        } catch {
+            guard case .file(let cause) = error, cause.isOutOfSpace else { throw error }
+            let incompleteCopy = LogFiles.cutPath(location.directory, offset)
+            try disk { () throws(FileError) in try location.fileSystem.removeIfPresent(incompleteCopy) }
+            // A torn write does not keep the log closed. But an intact batch is never cut off without a copy.
+            let first = try Segment.nextBatch(in: file, from: position, to: end, offsets: 0..<Int64.max)
+            guard first == nil else { throw error }
+        }
         for snapshot in snapshotOffsets where snapshot > offset { try remove(snapshot: snapshot) }
         try disk { () throws(FileError) in
             try file.truncate(to: position)
@@ -116,7 +126,7 @@ extension LogRecoverer {
             {
                 try storeTransactions(of: index)
                 let staysUnindexed = isLastSegmentUnindexed && segments.count == 1 && segments[index].isSmall
-                if !staysUnindexed { try disk { () throws(FileError) in try segments[index].storeIndexes(location) } }
+                if !staysUnindexed { try storeIndexes(of: index) }
                 segments[index].hasBadIndexes = false
             }
             // The last process may have cut the last segment at the recovery point, and ended before it synced that.
@@ -131,12 +141,26 @@ extension LogRecoverer {
         // The epochs of a tiered log also cover the records that are only in the bucket.
         if !configuration.isTiered { epochs.truncate(before: logStart) }
         guard !isClean, segments[0].exists else { return }
-        let hasTemporaryEpochs = try disk { () throws(FileError) in try storeEpochs() }
+        var hasTemporaryEpochs = false
+        do throws(FileError) {
+            hasTemporaryEpochs = try storeEpochs()
+        } catch {
+            guard error.isOutOfSpace else { throw .file(error) }
+            isDiskFull = true
+            try disk { () throws(FileError) in try overwriteEpochsOfRemovedBatches(logStart: logStart) }
+        }
         if defersSync {
             deferredSync = hasTemporaryEpochs ? .filesAndLeaderEpochs : .files
         } else {
             try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         }
+    }
+
+    private mutating func storeIndexes(of index: Int) throws(ReadFailure) {
+        let isStored = try disk { () throws(FileError) in try segments[index].storeIndexes(location) }
+        if isStored { return }
+        isDiskFull = true
+        segments[index].needsSealing = segments[index].isSealed
     }
 
     /// Returns whether the epochs are in a temporary file, which gets its name after the deferred sync.
@@ -170,5 +194,42 @@ extension LogRecoverer {
             if start < end { _ = try file.copy(start..<end, to: file) }
             if !defersSync, !PlantedBug.recoveredTailNotSynced.isOn { try file.sync() }
         }
+    }
+}
+
+// MARK: - A full disk
+
+extension LogRecoverer {
+    /// Replaces a small file and syncs its content, or else sets `isDiskFull`.
+    mutating func replaceUnlessDiskFull(_ path: String, with bytes: [UInt8]) throws(ReadFailure) {
+        let isStored = try disk { () throws(FileError) in
+            try location.fileSystem.replaceUnlessDiskFull(path, with: bytes, sync: true)
+        }
+        if !isStored { isDiskFull = true }
+    }
+
+    /// A file that lacks the newest epochs can wait for space. One that has too many is overwritten in place. Otherwise:
+    ///
+    /// 1. The file says that epoch 7 begins at offset 100, and the log is cut at 90.
+    /// 2. The replica fetches the offsets up to 110, which have epoch 6.
+    /// 3. After a crash, these batches contradict the file.
+    private func overwriteEpochsOfRemovedBatches(logStart: Int64) throws(FileError) {
+        let path = location.leaderEpochsPath
+        try location.fileSystem.removeIfPresent(path + LogFiles.temporarySuffix)
+        let stored = try location.fileSystem.readAll(path).flatMap(LeaderEpochCache.decode)
+        guard let last = stored?.latest, last.startOffset >= logStart, !epochs.entries.contains(last) else { return }
+        let bytes = epochs.encode()
+        let file = try location.fileSystem.open(path, .readWrite)
+        try file.writeAll(bytes, at: 0)
+        try file.truncate(to: Int64(bytes.count))
+        try file.sync()
+    }
+
+    func remainder(end: Int64) -> RecoveryRemainder? {
+        guard isDiskFull else { return nil }
+        let baseOffsets = Set(segments.map(\.baseOffset))
+        return RecoveryRemainder(
+            recoveryPoint: min(recoveryPoint, end),
+            snapshots: unwrittenSnapshots.filter { baseOffsets.contains($0.offset) })
     }
 }

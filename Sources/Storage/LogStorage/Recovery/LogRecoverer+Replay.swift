@@ -65,8 +65,11 @@ extension LogRecoverer {
         }
         try storeTransactions(before: index)
         let bytes = ProducerSnapshot.encode(producers)
-        try disk { () throws(FileError) in
-            try location.fileSystem.replace(location.path(offset, .snapshot), with: bytes, sync: true)
+        // No snapshot follows an unwritten one: the next recovery might begin there, and would not make up for the first.
+        if !isDiskFull { try replaceUnlessDiskFull(location.path(offset, .snapshot), with: bytes) }
+        if isDiskFull {
+            unwrittenSnapshots.append(WaitingSnapshot(offset: offset, bytes: bytes, beginsSegment: true))
+            return
         }
         guard !isKnown else { return }
         snapshotOffsets.append(offset)

@@ -60,13 +60,11 @@ extension LogRecoverer {
     }
 
     /// Writes the checksums of the transaction indexes if they have changed.
-    func storeTransactionChecksums() throws(ReadFailure) {
+    mutating func storeTransactionChecksums() throws(ReadFailure) {
         let checksums = TransactionChecksums(segments)
         if checksums == transactionChecksums { return }
         let path = "\(location.directory)/\(LogFiles.transactionChecksums)"
-        try disk { () throws(FileError) in
-            try location.fileSystem.replace(path, with: checksums.encode(), sync: true)
-            try location.fileSystem.syncDirectory(location.directory)
-        }
+        try replaceUnlessDiskFull(path, with: checksums.encode())
+        try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
     }
 }

@@ -63,6 +63,9 @@ struct LogRecoverer {
     var deferredSync = RecoveredLog.DeferredSync.none
     /// Whether the last segment is one that has had no reason for index files yet.
     var isLastSegmentUnindexed = false
+    /// Whether a file has found no space: see `RecoveryRemainder`.
+    var isDiskFull = false
+    var unwrittenSnapshots: [WaitingSnapshot] = []
 
     init(
         location: LogLocation, configuration: LogConfiguration, now: WallTime, wasCleanShutdown: Bool, defersSync: Bool,
@@ -102,7 +105,8 @@ struct LogRecoverer {
             configuration: configuration, logStartOffset: logStart, logEndOffset: end, syncedOffset: end,
             events: events,
             segments: SegmentSet(location: location, segments: segments), producers: producers, epochs: epochs,
-            snapshotOffsets: snapshotOffsets, hasGaps: hasGaps, deferredSync: deferredSync)
+            snapshotOffsets: snapshotOffsets, hasGaps: hasGaps, deferredSync: deferredSync,
+            remainder: remainder(end: end))
     }
 
     /// Returns false if it removed segments that were leftovers: everything has to be read again without them.
@@ -210,6 +214,8 @@ extension LogRecoverer {
     /// hole would be taken for the end of the log. The snapshots of the producers are made durable first.
     private mutating func dropSegments(before start: Int64) throws(ReadFailure) {
         guard segments.count > 1, segments[1].baseOffset <= start else { return }
+        // Retention deletes the segments then. It can make space for the snapshot.
+        guard unwrittenSnapshots.isEmpty else { return }
         try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         while segments.count > 1, segments[1].baseOffset <= start {
             try remove(segment: segments[0].baseOffset)

@@ -44,7 +44,7 @@ extension Segment {
         maxTimestampOffset = fresh.maxTimestampOffset
         isNewestTimeConfirmed = true
         do {
-            try storeIndexes(location)
+            _ = try storeIndexes(location)
         } catch {
             throw .file(error)
         }
@@ -62,11 +62,21 @@ extension Segment {
     }
 
     /// Brings the index files to exactly what memory says.
-    mutating func storeIndexes(_ location: LogLocation) throws(FileError) {
-        for write in indexWrites(location) { try write.perform(location.fileSystem) }
+    ///
+    /// - Returns: false if the disk is full. The new entries then stay in memory, where reads find them too.
+    mutating func storeIndexes(_ location: LogLocation) throws(FileError) -> Bool {
+        let writes = indexWrites(location)
+        do {
+            for write in writes { try write.perform(location.fileSystem) }
+        } catch {
+            guard error.isOutOfSpace else { throw error }
+            for write in writes { try write.rollBack(location.fileSystem) }
+            return false
+        }
         offsetIndex.stored(offsetIndex.pending.count)
         timeIndex.stored(timeIndex.pending.count)
         storedAbortedTransactions = abortedTransactions.count
+        return true
     }
 
     /// Whether entries wait to be put into the index files.

@@ -98,7 +98,7 @@ extension Log {
         segments = recovered.segments
         producers = recovered.producers
         epochs = recovered.epochs
-        snapshots = SnapshotSchedule(offsets: recovered.snapshotOffsets)
+        snapshots = SnapshotSchedule(recovered)
         hasGaps = recovered.hasGaps
         updateLogStart()
     }

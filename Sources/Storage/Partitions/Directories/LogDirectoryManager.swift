@@ -32,7 +32,7 @@ enum LogDirectoryMessage: Sendable {
     case keep(LogCheckpoint, reply: @Sendable (Bool) -> Void)
     case removeLater(Interval, DeletedFiles.Removal)
     case freeSpace
-    case close(reply: @Sendable () -> Void)
+    case close(reply: @Sendable (Bool) -> Void)
 }
 
 /// The owner of what all shards share in one log directory: the names of partitions, the checkpoint files, and the
@@ -59,7 +59,9 @@ public struct LogDirectoryManager: Sendable {
     public func hold(_ holders: [TopicPartition: UUID]) { mailbox.post(.hold(holders)) }
 
     /// Writes what the next start has to find, durably. The manager must not be used afterwards.
-    public func close(_ completion: @escaping @Sendable () -> Void) { mailbox.post(.close(reply: completion)) }
+    public func close(_ completion: @escaping @Sendable (_ isStored: Bool) -> Void) {
+        mailbox.post(.close(reply: completion))
+    }
 
     public func stop() {
         handle.stop()

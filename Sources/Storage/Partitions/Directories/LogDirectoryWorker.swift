@@ -72,7 +72,7 @@ final class LogDirectoryWorker {
         case .freeSpace: freeSpace()
         case .close(let reply):
             checkpoints.write()
-            reply()
+            reply(!checkpoints.isDirty)
         }
     }
 
