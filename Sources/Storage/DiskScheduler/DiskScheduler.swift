@@ -265,12 +265,16 @@ public final class DiskScheduler {
     }
 
     private func fail(_ directory: DirectoryIndex, with error: FileError, client: any DiskClient) {
-        if directories[directory.rawValue].failure == nil {
-            directories[directory.rawValue].failure = error
-            directories[directory.rawValue].syncThread.post(.failed(error))
-            directories[directory.rawValue].writeAhead?.fail(error)
-        }
+        fail(directory, with: error)
         if !client.log.isRetired { client.diskFailed(error) }
+    }
+
+    /// Fails a directory after an error that was met elsewhere, such as on another shard.
+    public func fail(_ directory: DirectoryIndex, with error: FileError) {
+        guard directories[directory.rawValue].failure == nil else { return }
+        directories[directory.rawValue].failure = error
+        directories[directory.rawValue].syncThread.post(.failed(error))
+        directories[directory.rawValue].writeAhead?.fail(error)
     }
 
     // MARK: Syncing

@@ -12,7 +12,7 @@ import MartletRuntime
 package final class BalancerService: ShardService {
     let peers: Peers<BalancerService>
     private let view: ClusterView
-    private let topics: TopicTable
+    private let host: PartitionHost
     private let loop: EventLoop
     /// Only on shard 0.
     private var balancer: Balancer?
@@ -22,7 +22,7 @@ package final class BalancerService: ShardService {
     package init(shard: ShardContext, shared _: Void, peers: Peers<BalancerService>) {
         self.peers = peers
         view = shard.view
-        topics = shard.topics
+        host = shard.partitions
         loop = shard.loop
         if peers.index == 0 { balancer = Balancer(service: self, shard: shard) }
     }
@@ -62,9 +62,13 @@ package final class BalancerService: ShardService {
             loop.cancel(timeout)
             peers.callAll {
                 $0.topicLoads
-            } completion: { shards in
+            } completion: { [host] shards in
                 var response = DescribeLoadResponse()
-                response.disks = spaces.map { .init(totalBytes: $0?.total ?? -1, usableBytes: $0?.usable ?? -1) }
+                response.disks = spaces.enumerated().map { index, space in
+                    DescribeLoadResponse.DiskLoad(
+                        totalBytes: space?.total ?? -1, usableBytes: space?.usable ?? -1,
+                        isFailed: host.isFailed(DirectoryIndex(index)))
+                }
                 response.topics = shards.flatMap(\.self)
                 completion(response)
             }
@@ -73,13 +77,16 @@ package final class BalancerService: ShardService {
 
     private var topicLoads: [DescribeLoadResponse.TopicLoad] {
         var loads: [DescribeLoadResponse.TopicLoad] = []
-        topics.forEachHosted { hosted in
+        host.topics.forEachHosted { hosted in
             let row = DescribeLoadResponse.PartitionLoad(
                 partitionIndex: hosted.id.partition, directory: Int32(hosted.directory.rawValue), size: hosted.log.size,
                 traffic: hosted.trafficRate)
             guard row.size > 0 || row.traffic > 0 else { return }
             if loads.last?.topicId != hosted.topicID { loads.append(.init(topicId: hosted.topicID)) }
             loads[loads.count - 1].partitions.append(row)
+        }
+        for (topicID, replicas) in Dictionary(grouping: host.failedReplicas, by: \.topicID) {
+            loads.append(.init(topicId: topicID, failedPartitions: replicas.map(\.partition)))
         }
         return loads
     }

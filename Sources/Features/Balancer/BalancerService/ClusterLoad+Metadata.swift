@@ -40,6 +40,9 @@ extension ClusterLoad {
                 for row in topic.partitions where known.contains(Int(row.partitionIndex)) {
                     partitions[first + Int(row.partitionIndex)].add(row, of: broker)
                 }
+                for index in topic.failedPartitions where known.contains(Int(index)) {
+                    partitions[first + Int(index)].failedReplicas.append(broker)
+                }
             }
         }
         // The planner takes a broker that it does not know for lost. After a restore, such a broker may only be late to start.
@@ -63,6 +66,7 @@ extension ClusterLoad.Broker {
         self.init(id: broker.id, rack: broker.registration.rack, state: state)
         for (index, disk) in (report?.disks ?? []).enumerated() {
             disks[index] = ClusterLoad.Disk(totalBytes: disk.totalBytes, usableBytes: disk.usableBytes)
+            if disk.isFailed { hasFailedDisk = true }
         }
     }
 }

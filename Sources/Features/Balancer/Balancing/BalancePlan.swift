@@ -21,6 +21,7 @@ package struct BalancePlan: Sendable {
     package struct Reason: Sendable, Hashable {
         package enum Kind: Sendable {
             case lostBroker
+            case failedDisk
             case drainedBroker
             /// The disk is so full that the replica has fallen out of sync, or cannot catch up.
             case fullDisk
@@ -34,7 +35,7 @@ package struct BalancePlan: Sendable {
         package let broker: NodeID
 
         /// Whether the move restores a replica that is missing.
-        package var isRepair: Bool { kind == .lostBroker || kind == .fullDisk }
+        package var isRepair: Bool { kind == .lostBroker || kind == .failedDisk || kind == .fullDisk }
     }
 
     /// Why the plan leaves something as it is.
@@ -45,7 +46,9 @@ package struct BalancePlan: Sendable {
         case unmeasuredBrokers([NodeID])
         /// Partitions of a lost broker have no leader from which they could be replicated.
         case noLeader(lostBroker: NodeID, partitions: Int)
-        /// No other broker can take these partitions of a broker that is lost or drained.
+        /// Partitions on a failed disk have no leader elsewhere from which they could be replicated.
+        case onlyOnFailedDisk(broker: NodeID, partitions: Int)
+        /// No other broker can take these partitions of a broker that is lost or drained, or whose disk has failed.
         case noSubstitute(broker: NodeID, partitions: Int)
         /// A disk stays above the limit.
         case diskStaysFull(broker: NodeID, percent: Int)
@@ -64,6 +67,7 @@ extension BalancePlan.Reason: CustomStringConvertible {
     package var description: String {
         switch kind {
         case .lostBroker: "broker \(broker) is lost"
+        case .failedDisk: "a disk of broker \(broker) has failed"
         case .drainedBroker: "broker \(broker) is drained"
         case .fullDisk: "a disk of broker \(broker) is full"
         case .diskUsage: "a disk of broker \(broker) is filling up"
@@ -83,6 +87,8 @@ extension BalancePlan.Obstacle: CustomStringConvertible {
             "the load of \(Self.list(brokers)) is unknown, so only repairs are planned"
         case .noLeader(let broker, let partitions):
             "there is no leader for \(counted(partitions, "partition")) of the lost broker \(broker)"
+        case .onlyOnFailedDisk(let broker, let partitions):
+            "no other replica can lead \(counted(partitions, "partition")) on the failed disk of broker \(broker)"
         case .noSubstitute(let broker, let partitions):
             """
             no broker can take \(counted(partitions, "partition")) of broker \(broker): the others have a replica \

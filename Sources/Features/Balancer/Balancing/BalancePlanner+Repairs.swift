@@ -8,23 +8,30 @@ extension BalancePlanner {
     /// From this usage on, a disk counts as unable to take a new replica.
     private static let fullDiskUsage = 0.98
 
-    mutating func replaceLostBrokers() {
-        let affected = placement.partitions.indices.filter { placement.replicas[$0].contains(where: isLost) }
+    mutating func replaceLostReplicas() {
+        let affected = placement.partitions.indices.filter { !lostReplicas(of: $0).isEmpty }
         var leaderless: [NodeID: Int] = [:]
         var stuck: [NodeID: Int] = [:]
         for index in mostEndangeredFirst(affected) {
-            for broker in placement.replicas[index].filter(isLost) {
+            for broker in lostReplicas(of: index) {
                 // The lost broker may have the only complete copy, which a move would delete when it comes back.
-                guard placement.partitions[index].leader != .none || PlantedBug.leaderlessPartitionMoved.isOn else {
+                guard hasWorkingLeader(index) || PlantedBug.leaderlessPartitionMoved.isOn else {
                     leaderless[broker, default: 0] += 1
                     continue
                 }
                 let candidates = placement.available.filter { canRepair(index, replacing: broker, by: $0) }
-                let isReplaced = replace(broker, in: index, byOneOf: candidates, because: .lostBroker)
+                let kind: BalancePlan.Reason.Kind = isLost(broker) ? .lostBroker : .failedDisk
+                let isReplaced = replace(broker, in: index, byOneOf: candidates, because: kind)
                 if !isReplaced { stuck[broker, default: 0] += 1 }
             }
         }
-        obstacles += leaderless.sorted { $0.key < $1.key }.map { .noLeader(lostBroker: $0.key, partitions: $0.value) }
+        for (broker, count) in leaderless.sorted(by: { $0.key < $1.key }) {
+            if isLost(broker) {
+                obstacles.append(.noLeader(lostBroker: broker, partitions: count))
+            } else {
+                obstacles.append(.onlyOnFailedDisk(broker: broker, partitions: count))
+            }
+        }
         obstacles += stuck.sorted { $0.key < $1.key }.map { .noSubstitute(broker: $0.key, partitions: $0.value) }
     }
 
@@ -56,6 +63,20 @@ extension BalancePlanner {
         if stuck > 0 { obstacles.append(.noSubstitute(broker: broker, partitions: stuck)) }
     }
 
+    /// The replicas of a partition that are on lost brokers or failed disks.
+    private func lostReplicas(of index: Int) -> [NodeID] {
+        placement.replicas[index].filter { broker in
+            if isLost(broker) { return true }
+            return placement.partitions[index].failedReplicas.contains(broker)
+                && !placement[broker].load.isInMaintenance
+        }
+    }
+
+    private func hasWorkingLeader(_ index: Int) -> Bool {
+        let partition = placement.partitions[index]
+        return partition.leader != .none && !partition.failedReplicas.contains(partition.leader)
+    }
+
     /// A broker that was removed from the cluster is lost too.
     private func isLost(_ id: NodeID) -> Bool {
         guard let broker = placement.brokers[id]?.load else { return true }
@@ -72,6 +93,7 @@ extension BalancePlanner {
 
     private func canRepair(_ index: Int, replacing source: NodeID, by target: NodeID) -> Bool {
         guard placement.keepsRacks(index, replacing: source, by: target) else { return false }
+        guard !placement.partitions[index].failedReplicas.contains(target) else { return false }
         return placement[target].diskUsage(adding: placement.partitions[index].size) <= BalancePlanner.repairDiskLimit
     }
 

@@ -4,7 +4,7 @@ import MartletBytes
 ///
 /// Its goals, in their order:
 ///
-/// 1. Every replica of a lost broker is replaced.
+/// 1. Every replica of a lost broker or a failed disk is replaced.
 /// 2. No disk is fuller than the limit.
 /// 3. The brokers have as many replicas each.
 /// 4. The leaders have as much traffic each.
@@ -39,7 +39,7 @@ package struct BalancePlanner {
 
     private static func pursueGoals(in cluster: ClusterLoad, diskLimitPercent: Int) -> BalancePlan {
         var planner = BalancePlanner(cluster, diskLimitPercent: diskLimitPercent)
-        planner.replaceLostBrokers()
+        planner.replaceLostReplicas()
         planner.redirectMovesToFullDisks()
         let impediments = impediments(in: cluster)
         planner.relieveDisks(onlyRepairs: !impediments.isEmpty)

@@ -39,6 +39,9 @@ package struct ClusterLoad: Sendable {
         package var state: BrokerState
         /// Whether its replicas stay where they are, and it gets no others.
         package var isInMaintenance = false
+        /// Such a broker gets no replicas. It cannot delete those on the failed disk, so a partition that came back would
+        /// have two directories after a restart.
+        package var hasFailedDisk = false
         /// By the index of the log directory. A disk whose space is unknown is left out.
         package var disks: [Int: Disk] = [:]
 
@@ -59,6 +62,8 @@ package struct ClusterLoad: Sendable {
         /// The replicas that a move under way adds, and those that it removes.
         package var addingReplicas: [NodeID] = []
         package var removingReplicas: [NodeID] = []
+        /// The running brokers whose replica is on a failed disk, or cannot be opened.
+        package var failedReplicas: [NodeID] = []
         /// Bytes of one replica on a disk. What a tiered topic has only in the bucket does not count.
         package private(set) var size: Int64 = 0
         /// Bytes per second that producers and consumers exchange with the leader.

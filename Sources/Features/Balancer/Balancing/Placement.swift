@@ -15,7 +15,7 @@ struct Placement {
         var traffic: Int64 = 0
 
         /// Whether it may get replicas and lead more partitions, or lose some for the sake of balance.
-        var isAvailable: Bool { load.state == .running && !load.isInMaintenance }
+        var isAvailable: Bool { load.state == .running && !load.isInMaintenance && !load.hasFailedDisk }
 
         /// The usage of its fullest disk after so many more bytes; 0 if unknown. The broker chooses the directory of a new
         /// replica by itself, so each disk has to have the space.

@@ -50,6 +50,11 @@ public final class PartitionHost {
         resources.host.keptStartMoved = { [unowned self] in events?.logStartMoved($0) }
         resources.host.foundDamage = { [unowned self] in events?.foundDamage(in: $0) }
         resources.host.repairChanged = { [unowned self] in roles.repairChanged($0) }
+        resources.host.directoryFailed = { directory, error in
+            for shard in 0..<environment.shardCount {
+                peers.send(ShardIndex(shard)) { $0.resources.disk.fail(directory, with: error) }
+            }
+        }
         resources.host.enforceRetention = { [unowned self] directory in
             for hosted in topics.hosted where hosted.directory == directory { hosted.retention.enforce() }
         }
@@ -153,6 +158,10 @@ public final class PartitionHost {
     /// Log directories that take no writes until a restart.
     public var failedDirectories: Set<DirectoryIndex> { resources.health.failed }
     public func isFailed(_ directory: DirectoryIndex) -> Bool { resources.disk.isFailed(directory) }
+    /// The replicas that cannot work before a restart: their directory has failed, or their log cannot be opened.
+    public var failedReplicas: [TopicIDPartition] {
+        roster.all.values.filter { $0.hasFailedToOpen || isFailed($0.directory) }.map(\.key)
+    }
     public var compaction: CompactionReport { compactor.report() }
     /// Whether no log is being opened, moved or removed.
     public var isSettled: Bool { roster.isSettled }

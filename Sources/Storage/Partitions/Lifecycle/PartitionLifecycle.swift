@@ -31,6 +31,8 @@ final class PartitionLifecycle {
     private(set) var isDeleted = false
     /// How often its opening has waited for the write-ahead log to release a former log of this partition.
     var releaseWaits = 0
+    /// Whether its log could not be opened, for a reason that does not pass.
+    var hasFailedToOpen = false
     private var whenSettled: [() -> Void] = []
     private var whenGone: [() -> Void] = []
 

@@ -65,7 +65,7 @@ final class PartitionOpener {
     private func chooseDirectory(for name: NameClaim) -> DirectoryIndex {
         guard let preferred = roster.preferredDirectories.removeValue(forKey: name.key), isOpen(preferred),
             !resources.disk.isFailed(preferred)
-        else { return roster.leastUsed(where: isOpen) }
+        else { return roster.leastUsed(where: isOpen, avoiding: resources.disk.isFailed) }
         return preferred
     }
 
@@ -235,6 +235,9 @@ final class PartitionOpener {
                     "topic": "\(partition.id.topic)", "partition": .init(partition.id.partition), "error": "\(error)",
                 ])
         }
+        partition.hasFailedToOpen = !error.isTransient
+        // EIO or EROFS. A dead disk without partitions has no other write that fails, and would get all new ones.
+        if partition.isNew, [5, 30].contains(error.code) { resources.directoryFailed(partition.directory, error) }
         goOffline(partition)
         guard error.isTransient, !partition.isDeleted else { return }
         if error.isOutOfSpace { resources.freeSpace(in: partition.directory) }

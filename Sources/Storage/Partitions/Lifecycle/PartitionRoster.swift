@@ -35,11 +35,13 @@ final class PartitionRoster {
     var isSettled: Bool { all.values.allSatisfy { $0.isSettled || $0.state == .claiming } }
 
     /// The log directory with the fewest partitions; those that take no new ones (`cordoned.log.dirs`) only when all
-    /// are such.
-    func leastUsed(where isOpen: (DirectoryIndex) -> Bool) -> DirectoryIndex {
-        let all = counts.indices.map { DirectoryIndex($0) }
-        let open = all.filter(isOpen)
-        let places = open.isEmpty ? all : open
+    /// working ones are such.
+    func leastUsed(where isOpen: (DirectoryIndex) -> Bool, avoiding isFailed: (DirectoryIndex) -> Bool)
+        -> DirectoryIndex
+    {
+        let working = counts.indices.map { DirectoryIndex($0) }.filter { !isFailed($0) }
+        let open = working.filter(isOpen)
+        let places = open.isEmpty ? working : open
         return places.min { counts[$0.rawValue] < counts[$1.rawValue] } ?? 0
     }
 }

@@ -77,6 +77,8 @@ final class PartitionResources {
 struct HostActions {
     /// Enforces retention in a directory at once.
     var enforceRetention: (DirectoryIndex) -> Void = { _ in }
+    /// Tells all shards that a directory has failed. One that does not write there would keep its replicas in sync.
+    var directoryFailed: (DirectoryIndex, FileError) -> Void = { _, _ in }
     /// Ends the compaction of a partition's log, then runs the action.
     var endCompaction: (HostedPartition, @escaping () -> Void) -> Void = { _, action in action() }
     /// Called when records at the beginning of a log were deleted, and that survives a restart.
@@ -180,6 +182,7 @@ extension PartitionResources {
 
     func directoryFailed(_ directory: DirectoryIndex, _ error: FileError) {
         guard health.fail(directory) else { return }
+        host.directoryFailed(directory, error)
         log.error(
             "a write or a sync failed: the log directory takes no more writes until the broker is restarted",
             metadata: ["directory": "\(path(of: directory))", "error": "\(error)"])

@@ -74,27 +74,42 @@ public struct DescribeLoadResponse: KafkaResponse {
     public struct DiskLoad: KafkaStructure {
         public var totalBytes: Int64 = -1
         public var usableBytes: Int64 = -1
+        public var isFailed: Bool = false
 
         public init() {}
 
         public init(
             totalBytes: Int64 = -1,
             usableBytes: Int64 = -1,
+            isFailed: Bool = false,
         ) {
             self.totalBytes = totalBytes
             self.usableBytes = usableBytes
+            self.isFailed = isFailed
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             totalBytes = try cursor.int64()
             usableBytes = try cursor.int64()
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: isFailed = try field.bool()
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(totalBytes)
             writer.write(usableBytes)
-            writer.writeUnsignedVarint(0)
+            let hasIsFailed = isFailed
+            writer.writeTagCount(hasIsFailed)
+            if hasIsFailed {
+                let start = writer.beginTaggedField(0)
+                writer.write(isFailed)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { 17 }
@@ -103,27 +118,42 @@ public struct DescribeLoadResponse: KafkaResponse {
     public struct TopicLoad: KafkaStructure {
         public var topicId: UUID = .zero
         public var partitions: [PartitionLoad] = []
+        public var failedPartitions: [Int32] = []
 
         public init() {}
 
         public init(
             topicId: UUID = .zero,
             partitions: [PartitionLoad] = [],
+            failedPartitions: [Int32] = [],
         ) {
             self.topicId = topicId
             self.partitions = partitions
+            self.failedPartitions = failedPartitions
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             topicId = try cursor.uuid()
             partitions = try cursor.array(compact: true, version: version)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: failedPartitions = try field.array(compact: true)
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(topicId)
             try writer.writeArray(partitions, compact: true, version: version)
-            writer.writeUnsignedVarint(0)
+            let hasFailedPartitions = !failedPartitions.isEmpty
+            writer.writeTagCount(hasFailedPartitions)
+            if hasFailedPartitions {
+                let start = writer.beginTaggedField(0)
+                try writer.writeArray(failedPartitions, compact: true)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { 18 }
