@@ -50,8 +50,9 @@ public struct SegmentDeletion: Sendable {
     /// their order.
     ///
     /// Some small files have to be written first. If the disk has no space for them, the space that the segments have
-    /// reserved is released, and then their offset and time indexes are removed, which recovery can rebuild. If that is
-    /// not enough this throws before any segment is renamed, and it can be tried again.
+    /// reserved is released, and then their offset and time indexes are removed, which recovery can rebuild. The
+    /// `DeletionReserve` is released too. If that is not enough this throws before any segment is renamed, and it can be
+    /// tried again.
     ///
     /// - Throws: if a file cannot be written, renamed or synced.
     public func rename() throws(FileError) {
@@ -85,6 +86,7 @@ public struct SegmentDeletion: Sendable {
             let file = try location.fileSystem.open(path, .readWrite)
             try file.truncate(to: try file.size())
         }
+        DeletionReserve(for: location).release()
     }
 
     /// Makes the snapshot at the new first segment durable: without the deleted segments, nothing else records their

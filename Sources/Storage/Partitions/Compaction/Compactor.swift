@@ -84,6 +84,7 @@ final class Compactor {
                 lastStableOffset: hosted.backup.compactionLimit, now: resources.loop.expiryTime)
             switch need {
             case .ready(let need):
+                hosted.countOpenFiles()
                 dirtiest = max(dirtiest, need.dirtyRatio)
                 if need.isDue, need.dirtyRatio > found?.ratio ?? -1 { found = (hosted, need.dirtyRatio) }
             case .needsDisk:

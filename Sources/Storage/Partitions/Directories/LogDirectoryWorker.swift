@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletCollections
 import MartletFiles
+import MartletLogStorage
 import MartletLogging
 import MartletRuntime
 
@@ -43,6 +44,7 @@ final class LogDirectoryWorker {
 
     private func hold(_ holders: [TopicPartition: UUID]) {
         names = DirectoryNames(holders: holders)
+        DeletionReserve(in: path, fileSystem).refill()
         // Lines of deleted topics, which a crash has left, would open the logs of new ones by the offsets of the old.
         for stray in checkpoints.partitions where holders[stray] == nil {
             checkpoints.forget(stray)
@@ -166,6 +168,7 @@ final class LogDirectoryWorker {
             if let error {
                 Logger(label: "log").warning("deleted files could not be removed", metadata: ["error": "\(error)"])
             }
+            DeletionReserve(in: path, fileSystem).refill()
             isRemoving = false
             removeNext()
         }

@@ -50,10 +50,9 @@ public final class PartitionHost {
         resources.host.keptStartMoved = { [unowned self] in events?.logStartMoved($0) }
         resources.host.foundDamage = { [unowned self] in events?.foundDamage(in: $0) }
         resources.host.repairChanged = { [unowned self] in roles.repairChanged($0) }
-        resources.host.directoryFailed = { directory, error in
-            for shard in 0..<environment.shardCount {
-                peers.send(ShardIndex(shard)) { $0.resources.disk.fail(directory, with: error) }
-            }
+        resources.host.directoryFailed = { [unowned self] directory, error in
+            resources.disk.fail(directory, with: error)
+            peers.sendToOthers { $0.resources.disk.fail(directory, with: error) }
         }
         resources.host.enforceRetention = { [unowned self] directory in
             for hosted in topics.hosted where hosted.directory == directory { hosted.retention.enforce() }

@@ -190,16 +190,15 @@ import Testing
         #expect(try client.produce([3], to: "t").baseOffset == 3)
     }
 
-    @Test(arguments: [true, false]) func aMovedPartitionThatHasNoSpaceOpensLater(afterRestart: Bool) throws {
+    @Test(arguments: [true, false]) func aMovedPartitionThatHasNoSpaceIsServed(afterRestart: Bool) throws {
         let disk = SimulatedFileSystem()
         var server = try start(disk, logDirs: "/data,/more")
         defer { server.stop() }
         var client = try client(server)
         try move(on: disk, client) { _ in "leader-epoch-checkpoint.tmp" }
-        try until { try client.fetch("t", from: 0).error == .kafkaStorageError }
-        if afterRestart { server.stop() }
-        empty(disk)
+        try until { try client.fetch("t", from: 0).highWatermark == 3 }
         if afterRestart {
+            server.stop()
             server = try start(disk, logDirs: "/data,/more")
             client = try self.client(server)
         }

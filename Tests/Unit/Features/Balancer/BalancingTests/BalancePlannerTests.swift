@@ -24,6 +24,26 @@ import Testing
         #expect(cluster.plan.moves.isEmpty)
     }
 
+    @Test func onlyTheReplicasOnAFailedDiskAreReplaced() {
+        var cluster = ClusterLoad(brokerCount: 3, replicas: [[1, 2], [1, 2], [2]])
+        cluster[broker: 2].hasFailedDisk = true
+        cluster.partitions[0].inSyncReplicas = [1]
+        cluster.partitions[0].failedReplicas = [2]
+        cluster.partitions[2].failedReplicas = [2]
+        #expect(cluster.plan.moves.map(\.to) == [[1, 3]])
+        #expect(cluster.plan.moves.map(\.reason.description) == ["a disk of broker 2 has failed"])
+        #expect(cluster.plan.obstacles.contains(.onlyOnFailedDisk(broker: 2, partitions: 1)))
+        cluster[broker: 2].isInMaintenance = true
+        #expect(cluster.plan.moves.isEmpty)
+    }
+
+    @Test func aBrokerWithAFailedDiskGetsNoReplicas() {
+        var cluster = ClusterLoad(brokerCount: 3, replicas: [[1, 2], [2, 1], [1, 2], [2, 1]])
+        #expect(!cluster.plan.moves.isEmpty)
+        cluster[broker: 3].hasFailedDisk = true
+        #expect(cluster.plan.moves.isEmpty)
+    }
+
     @Test func aPartitionWithoutALeaderKeepsItsReplicas() {
         var cluster = ClusterLoad(brokerCount: 3, replicas: [[1], [1, 2]])
         cluster.fence(1, as: .lost)
