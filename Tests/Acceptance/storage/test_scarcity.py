@@ -91,13 +91,20 @@ def test_stalled_consumers_leave_open_files_for_others(make_broker, tmp_path):
     assert "open files" not in broker.log_text()
 
 
+def fill_completely(disk):
+    with open(disk / "filler", "ab", buffering=0) as filler, contextlib.suppress(OSError):
+        while True:
+            filler.write(bytes(4096))
+
+
 def restart_with_full_disk(broker, disk, stop):
-    """Another program takes all space before the stop, and whatever the stop frees."""
-    for step in (getattr(broker, stop), broker.start):
-        with open(disk / "filler", "ab", buffering=0) as filler, contextlib.suppress(OSError):
-            while True:
-                filler.write(bytes(4096))
-        step()
+    """Another program takes all space, also what the stop frees and what the segments have reserved."""
+    fill_completely(disk)
+    getattr(broker, stop)()
+    for segment in broker.data.glob("*/*.log"):
+        os.truncate(segment, segment.stat().st_size)
+    fill_completely(disk)
+    broker.start()
 
 
 @pytest.mark.parametrize("stop", ["kill", "stop"])
@@ -106,6 +113,8 @@ def test_a_broker_that_restarts_with_a_full_disk_frees_space(make_broker, small_
     disk = small_disk(32)
     settings = Backup.in_directory(tmp_path / "bucket", interval_ms=1_000).settings | QUICK_CLEANING
     settings |= {"default.replication.factor": 1, "min.insync.replicas": 1}
+    # The removal of a write-ahead log would give recovery the space that it needs.
+    settings["martlet.wal.max.bytes"] = 0
     servers = make_broker(settings=settings) if is_alone else Cluster(tmp_path, settings, size=2)
     broker = servers if is_alone else servers.brokers[0]
     broker.data = disk / "data"
