@@ -51,8 +51,9 @@ public struct SegmentDeletion: Sendable {
     /// their order.
     ///
     /// Some small files have to be written first. If the disk has no space for them, the space that the segments have
-    /// reserved is released, and then their offset and time indexes are removed, which recovery can rebuild. If that is
-    /// not enough this throws before any segment is renamed, and it can be tried again.
+    /// reserved is released, and then their offset and time indexes are removed, which recovery can rebuild. The
+    /// `DeletionReserve` is released too. If that is not enough this throws before any segment is renamed, and it can be
+    /// tried again.
     ///
     /// - Throws: if a file cannot be written, renamed or synced.
     public func rename() throws(FileError) {
@@ -89,6 +90,7 @@ public struct SegmentDeletion: Sendable {
             let file = try location.fileSystem.open(path, .readWrite)
             try file.truncate(to: try file.size())
         }
+        DeletionReserve(for: location).release()
     }
 
     /// Makes the snapshot at the new first segment durable: without the deleted segments, nothing else records their
@@ -157,7 +159,7 @@ extension Log {
         var check = RetentionCheck(of: self, now: now, scope: scope, isDiskFull: isDiskFull)
         var deleted: [DeletedSegment] = []
         for segment in segments.segments {
-            guard segment.isSealed || segment.size > 0 && staged.isEmpty, !segment.needsSealing,
+            guard segment.isSealed || segment.size > 0 && staged.isEmpty, !awaitsSealing(segment),
                 segment.nextOffset <= min(highWatermark, retainedOffset ?? .max),
                 let reason = check.reason(toDelete: segment)
             else { break }
@@ -175,6 +177,12 @@ extension Log {
         guard let newStart = deleted.last?.nextOffset else { return nil }
         if deleted.count == segments.segments.count { replaceActive(now: now) }
         return remove(deleted, newStart: max(newStart, localStartOffset))
+    }
+
+    /// A rolled segment is deleted only after the sync that completes its indexes, unless these have found no space.
+    private func awaitsSealing(_ segment: Segment) -> Bool {
+        let lacksOnlySpace = syncState.hasRemainder && segment.nextOffset <= syncedOffset
+        return segment.needsSealing && !lacksOnlySpace
     }
 
     /// Begins a new segment if all others are deleted. Those no longer need to be sealed.

@@ -83,7 +83,7 @@ extension Log {
         segments = recovered.segments
         producers = recovered.producers
         epochs = recovered.epochs
-        snapshots = SnapshotSchedule(offsets: recovered.snapshotOffsets)
+        snapshots = SnapshotSchedule(recovered)
         hasGaps = recovered.hasGaps
         undecidedOffsets = recovered.undecidedOffsets
         lostSummaryEnd = recovered.lostSummaryEnd
