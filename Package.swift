@@ -211,7 +211,7 @@ let serverTargets: [Target] = [
             "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupService", "HTTPServer", "LagHistoryService",
             "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "MirrorService",
             "Partitions", "RegistryService", "RemoteService", "Replication", "Runtime", "SASL", "SchemaRegistry",
-            "ShareService", "TLS", "TelemetryService", "TransactionService",
+            "ScrubberService", "ShareService", "TLS", "TelemetryService", "TransactionService",
         ], release: .unoptimized),
     tests(
         "Server/Broker",
@@ -344,6 +344,17 @@ let featuresTargets: [Target] = [
             "KafkaProtocol", "LogStorage", "MartletConfiguration", "MartletLogging", "Metadata", "Partitions",
             "Runtime",
         ], release: .size),
+    library(
+        "Features/Scrubber/Scrubbing", ["BugInjection", "Bytes", "Clocks", "KafkaMessages", "LogStorage"],
+        release: .size),
+    tests("Features/Scrubber/Scrubbing", ["Bytes", "LogStorage"]),
+    library(
+        "Features/Scrubber/ScrubberService",
+        [
+            "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "Files", "KafkaConnections",
+            "KafkaMessages", "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration",
+            "MartletLogging", "MartletMetrics", "Metadata", "Partitions", "Replication", "Runtime", "Scrubbing",
+        ], release: .size),
     library("Features/Telemetry/OTLPMetrics", ["Bytes"], release: .size),
     library(
         "Features/Telemetry/ClientTelemetry",
@@ -423,7 +434,7 @@ let clientTargets: [Target] = [
         [
             "AdminCore", "Authorization", "Balancing", "Bytes", "ClientTelemetry", "Cryptography", "KafkaClientCore",
             "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring",
-            "PlainText", "Runtime", "SASL", "TextFormats",
+            "PlainText", "Runtime", "SASL", "Scrubbing", "TextFormats",
         ], release: .size),
     library(
         "Client/Declarations", ["Authorization", "Bytes", "MartletConfiguration", "Metadata", "Networking"],

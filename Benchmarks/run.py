@@ -26,6 +26,7 @@ BENCHMARKS = {
     "registry": "registry.registry",
     "request-cost": "broker.request_cost",
     "scale": "storage.scale",
+    "scrubber": "storage.scrubber",
     "startup": "broker.startup",
     "swift-client": "client.swift_client",
     "swift-streams": "streams.swift_streams",

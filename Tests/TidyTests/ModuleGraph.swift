@@ -11,7 +11,7 @@ struct ModuleGraph {
         "JSONSchemas", "KerberosPrincipals", "LagHistory", "MirrorController", "OpenIDConnect",
         "LogStorage", "MartletConfiguration", "Metadata", "Mirroring", "ObjectStorage", "Quotas", "Records",
         "RemoteStorage", "Replication", "SASL", "SchemaCore", "SchemaRegistry", "ShareDelivery",
-        "ClientTelemetry", "OTLPMetrics",
+        "ClientTelemetry", "OTLPMetrics", "Scrubbing",
         "TransactionCoordinator",
         "WriteAheadLog",
         "Declarations",

@@ -110,6 +110,7 @@ extension PlantedBug {
         case .acknowledgedBeforeReplication, .followerAheadOfSync, .truncatedToHighWatermark, .epochAdoptedFromFetch,
             .emptiedDirectoryKept, .uncleanElection, .moveEndsBeforeReplicasAreInSync:
             [.cluster]
+        case .followersNotScrubbed: [.cluster]
         case .joinedAtHighWatermark, .joiningReplicasCounted: [.joiningReplicas]
         case .offsetCountedBeforeComparison: [.divergingReplicas]
         case .recordsTakenBackInEpoch: [.fullLeaders]

@@ -54,6 +54,7 @@ extension Controller {
             minimumInSyncReplicas: Int(clamping: value(.minInSyncReplicas)?.integer ?? 1),
             isUncleanAllowed: value(.uncleanLeaderElectionEnable)?.boolean ?? false,
             hasEligibleReplicas: image.hasEligibleReplicas,
+            verifiesRemainingReplica: image.formatLevel.hasScrubbers,
             brokers: image.brokers)
     }
 

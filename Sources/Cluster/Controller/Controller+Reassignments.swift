@@ -73,6 +73,21 @@ extension Controller {
         return records(changing: key, from: partition.before, to: next)
     }
 
+    /// Completes a reassignment that only removes replicas, now that a remaining one was verified. It does nothing if the
+    /// partition has changed since `partitionEpoch`, or if a remaining replica is not in sync.
+    public func completeVerifiedReassignment(of key: TopicIDPartition, partitionEpoch: Int32) -> ControllerResult<Void>
+    {
+        let unchanged = ControllerResult(reply: ())
+        let index = Int(key.partition)
+        guard let topic = image.topics[key.topicID], topic.partitions.indices.contains(index),
+            topic.partitions[index].partitionEpoch == partitionEpoch
+        else { return unchanged }
+        var change = PartitionChange(topic.partitions[index])
+        change.hasVerifiedReplica = true
+        guard let next = change.conclude(electionRules(of: topic.name)) else { return unchanged }
+        return ControllerResult(records: records(changing: key, from: change.before, to: next), reply: ())
+    }
+
     /// A reassignment that changes the number of replicas of an internal topic sets its replication factor. Otherwise
     /// `upkeep` would add replicas again.
     private func chosenFactor(of name: String, _ records: [MetadataRecord]) -> [MetadataRecord] {

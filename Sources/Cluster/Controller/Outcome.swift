@@ -29,6 +29,7 @@ extension AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult: Out
 extension BackupRoundResponse: Outcome {}
 extension ConsumerGroupDescribeResponse.DescribedGroup: Outcome {}
 extension ConsumerGroupHeartbeatResponse: Outcome {}
+extension CompareReplicasResponse: Outcome {}
 extension CreateAclsResponse.AclCreationResult: Outcome {}
 extension CreatePartitionsResponse.CreatePartitionsTopicResult: Outcome {}
 extension CreateTopicsResponse.CreatableTopicResult: Outcome {}
@@ -41,6 +42,7 @@ extension DescribeLoadResponse: Outcome {}
 extension DescribeQuorumResponse: Outcome {}
 extension DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult: Outcome {}
 extension DescribeUserScramCredentialsResponse: Outcome {}
+extension ManageScrubberResponse: Outcome {}
 extension ElectLeadersResponse.PartitionResult: Outcome {}
 extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: Outcome {}
 extension ListPartitionReassignmentsResponse: Outcome {}

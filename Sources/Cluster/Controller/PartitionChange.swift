@@ -10,6 +10,8 @@ struct ElectionRules {
     var isUncleanAllowed: Bool
     /// Whether replicas stay eligible that leave the in-sync replicas (KIP-966). Without it the last member never leaves.
     var hasEligibleReplicas: Bool
+    /// Whether a reassignment that only removes replicas waits until a remaining one was verified.
+    var verifiesRemainingReplica: Bool
     /// The brokers that may lead.
     var brokers: [NodeID: BrokerImage]
 
@@ -30,6 +32,8 @@ struct PartitionChange {
 
     let before: PartitionState
     var state: PartitionState
+    /// Whether a replica that the reassignment keeps has just been read from its disk.
+    var hasVerifiedReplica = false
     /// A replica that may have lost records which it had while it was in sync.
     var unreliable: NodeID?
     /// A replica that has lost all its records. It is no last resort where there are others, which would cut their logs to nothing.
@@ -52,7 +56,7 @@ struct PartitionChange {
 
     /// Returns the partition's next state; nil if it stays as it is.
     mutating func conclude(_ rules: ElectionRules, _ election: Election = .available) -> PartitionState? {
-        completeReassignment()
+        completeReassignment(rules)
         keepEligibleReplicas(rules)
         elect(rules, election)
         checkInvariants(rules)
@@ -80,8 +84,12 @@ struct PartitionChange {
 
     /// Takes the removed replicas out once all added ones are in sync. If there are fewer replicas than before, all of them
     /// must be in sync: otherwise the remaining ones could be those that lag.
-    private mutating func completeReassignment() {
+    ///
+    /// An added replica is a fresh copy, whose checksums were compared on its way. Without one, being in sync is not enough:
+    /// nobody reads a follower's old records, so the replica that leaves may be the last one that has them intact.
+    private mutating func completeReassignment(_ rules: ElectionRules) {
         guard state.isReassigning else { return }
+        if state.isOnlyRemovingReplicas, rules.verifiesRemainingReplica, !hasVerifiedReplica { return }
         let replicas = state.replicas.filter { !state.removingReplicas.contains($0) }
         let inSync = state.inSyncReplicas.filter { !state.removingReplicas.contains($0) }
         let awaited = state.addingReplicas.count < state.removingReplicas.count ? replicas : state.addingReplicas

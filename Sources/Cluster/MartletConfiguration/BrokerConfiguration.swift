@@ -33,6 +33,7 @@ public struct BrokerConfiguration: Sendable {
     public private(set) var network: Network
     public private(set) var quotas: Quotas
     public private(set) var balancer: Balancer
+    public private(set) var scrubber: Scrubber
     public let sasl: SaslSettings
     public let replication: Replication
     public let observability: Observability
@@ -153,6 +154,7 @@ public struct BrokerConfiguration: Sendable {
         replication = Replication(settings)
         quotas = Quotas(settings)
         balancer = Balancer(settings)
+        scrubber = Scrubber(settings)
         self.observability = observability
         self.metadataStore = metadataStore
         self.interBrokerListener = interBrokerListener
@@ -170,6 +172,7 @@ public struct BrokerConfiguration: Sendable {
         altered.network = Network(now, BrokerConfiguration.connectionOverrides(now, &problems))
         altered.quotas = Quotas(now)
         altered.balancer = Balancer(now)
+        altered.scrubber = Scrubber(now)
         return altered
     }
 

@@ -12,7 +12,7 @@ public enum BrokerKeys {
             quotas, operations, telemetry, security, tls, javaTLS, sasl, singleSignOn, access, observability, cluster,
             followers,
             registry,
-            transactions, remote, balancer, topicPolicy, topicDefaults,
+            transactions, remote, balancer, scrubber, topicPolicy, topicDefaults,
         ]
         return Dictionary(uniqueKeysWithValues: tables.joined().map { ($0.name, $0) })
     }()

@@ -38,6 +38,9 @@ public struct PartitionState: Sendable, Equatable {
     /// Whether the partition is moving to other replicas.
     public var isReassigning: Bool { !addingReplicas.isEmpty || !removingReplicas.isEmpty }
 
+    /// Whether the reassignment under way removes replicas without making a new copy.
+    public var isOnlyRemovingReplicas: Bool { addingReplicas.isEmpty && !removingReplicas.isEmpty }
+
     /// How many replicas must be in sync for the high watermark to advance.
     ///
     /// Replicas that are still being added do not count as replicas here. So a topic with one replica can get more of them

@@ -7,6 +7,7 @@ import MartletLagHistoryService
 import MartletMirrorService
 import MartletRegistryService
 import MartletRemoteService
+import MartletScrubberService
 import MartletShareService
 import MartletTelemetryService
 import MartletTransactionService
@@ -25,5 +26,6 @@ let brokerServices: [any ShardService.Type] = [
     UsageService.self,
     TelemetryService.self,
     BalancerService.self,
+    ScrubberService.self,
     ConsoleAPIService.self,
 ]

@@ -83,6 +83,8 @@ public enum PlantedBug: CaseIterable, Sendable {
     // Moves, and the balancer
     case moveEndsBeforeReplicasAreInSync
     case leaderlessPartitionMoved
+    // The scrubber
+    case followersNotScrubbed
     // Mirrors
     case mirrorKeepsEligibleReplicas
     case slowMirrorDoesNotProbe

@@ -42,6 +42,7 @@ public enum Threshold: CaseIterable, Sendable {
     case backupExtent
     case backupManifest
     case shareDeferral
+    case scrubSlice
 }
 
 #if DEBUG || SMALL_THRESHOLDS

@@ -2,7 +2,7 @@ import Glibc
 
 extension File {
     /// What a direct read demands of its position, its length and its memory.
-    private static var blockSize: Int { 4096 }
+    static var blockSize: Int { 4096 }
 
     /// Reads from the disk itself, and not from the page cache, where the file system can do that. What is only in the cache
     /// is written first. `body` gets fewer bytes if the file ends earlier.
@@ -17,9 +17,14 @@ extension File {
             byteCount: (lead + count + block - 1) / block * block, alignment: block)
         defer { buffer.deallocate() }
         let start = position - Int64(lead)
-        let end =
-            if let end = try readDirectly(into: buffer, at: start) { end } else { try read(into: buffer, at: start) }
+        let end = try readStored(into: buffer, at: start)
         return body(UnsafeRawBufferPointer(rebasing: buffer.prefix(end).dropFirst(lead).prefix(count)))
+    }
+
+    /// As `withStoredBytes`, for a position and a buffer that are aligned to `blockSize`.
+    func readStored(into buffer: UnsafeMutableRawBufferPointer, at position: Int64) throws(FileError) -> Int {
+        if let count = try readDirectly(into: buffer, at: position) { return count }
+        return try read(into: buffer, at: position)
     }
 
     /// nil if the file system has no direct reads.

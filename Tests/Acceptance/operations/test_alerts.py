@@ -125,6 +125,16 @@ STORIES = {
     "a disk has space": ("DiskNearlyFull", {SIZE: "1000x60", USABLE: "60x60"}, 15, None),
     "records are damaged": ("RecordsCorrupt", {CORRUPT: "0x5 1x5"}, 7, {"logDirectory": "/data"}),
     "no records are damaged": ("RecordsCorrupt", {CORRUPT: "0x10"}, 7, None),
+    "records were repaired": (
+        "DamageRepaired",
+        {"martlet_log_repaired_ranges_total": "0x5 1x5", "martlet_scrubber_bad_files_total": "0x11"},
+        8,
+        {},
+    ),
+    "replicas differ": ("ReplicasDiffer", {"martlet_scrubber_different_ranges": "0x5 1x5"}, 7, {}),
+    "the scrubber is behind": ("ScrubberBehind", {"martlet_scrubber_pass_age_seconds": "1300000+60x20"}, 15, {}),
+    "the scrubber pauses": ("ScrubberBehind", {"martlet_scrubber_pass_age_seconds": "86400+60x20"}, 15, None),
+    "a cut file stays": ("CutFilesKept", {"martlet_log_cut_files": "1x20"}, 15, {}),
     "a log cannot be compacted": ("LogsUncleanable", {UNCLEANABLE: "0x5 2x5"}, 7, {"logDirectory": "/data"}),
     "a broker restarts": (
         "PartitionsUnderReplicated",

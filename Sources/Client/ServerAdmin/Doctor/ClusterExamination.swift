@@ -210,6 +210,13 @@ package final class ClusterExamination {
     private func queryEtcd(_ index: Int, _ client: Client) {
         client.admin.cluster.etcdProblems(of: facts.nodes[index].id) { result in
             if case .success(let problems) = result { self.facts.nodes[index].etcdProblems = problems }
+            self.queryScrubber(index, client)
+        }
+    }
+
+    private func queryScrubber(_ index: Int, _ client: Client) {
+        ScrubberAdmin(client: client).send(ManageScrubberRequest(), to: [facts.nodes[index].id]) { results in
+            self.facts.nodes[index].scrubber = try? results.first?.get()
             self.queryRefusedWrites(index, client)
         }
     }

@@ -24,6 +24,7 @@ package struct ClusterFacts: Sendable {
         /// The broker's values of the settings that were requested, by name; empty if they are not known.
         var settings: [String: String] = [:]
         var etcdProblems: [EtcdProblem] = []
+        var scrubber: ScrubberStatus?
         /// nil if a broker of Martlet was asked for them in vain.
         var refusedWrites: [DescribeUsageResponse.RefusedWrites]? = []
         /// The number of partitions with a replica on this broker.

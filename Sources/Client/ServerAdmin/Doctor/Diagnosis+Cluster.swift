@@ -44,6 +44,7 @@ extension Diagnosis {
             examineDirectories(of: node)
             examineLogs(of: node)
             examineDamage(of: node)
+            if let scrubber = node.scrubber { examineScrubber(scrubber) }
         }
         for broker in cluster.fenced { examineFenced(broker, in: cluster) }
         examineVersions(cluster.nodes)

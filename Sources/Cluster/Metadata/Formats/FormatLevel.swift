@@ -10,6 +10,7 @@
 /// | | A broker's protections and whether it has a bucket, in version 2 of its registration. |
 /// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |
 /// | | A version byte in the cursors and event ids of the HTTP API. |
+/// | 2 | Brokers compare their replicas, and verify one before a reassignment only removes others. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -25,6 +26,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether the cluster stores who changes the settings of a group.
     public var hasSettingAuthors: Bool { self >= .one }
+
+    /// Whether every broker has a scrubber, so that others may wait for it.
+    public var hasScrubbers: Bool { self >= .two }
 
     /// Whether restore points include the brokers' defaults of retention.
     public var hasRetentionDefaults: Bool { self >= .one }

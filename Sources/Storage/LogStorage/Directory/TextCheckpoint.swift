@@ -7,12 +7,12 @@ import MartletRecords
 /// Kafka's format does not reveal a changed digit. Files written here have a checksum where Kafka's readers do not
 /// look: as white space behind the last entry, 32 characters for the bits of a CRC-32C over everything before it, the
 /// highest first, a tab for 1. Files without it, such as Kafka's own, are read as well.
-enum TextCheckpoint {
+package enum TextCheckpoint {
     private static let newline = UInt8(ascii: "\n")
     private static let zero = UInt8(ascii: " ")
     private static let one = UInt8(ascii: "\t")
 
-    static func encode(_ lines: [String]) -> [UInt8] {
+    package static func encode(_ lines: [String]) -> [UInt8] {
         var bytes = Array("0\n\(lines.count)\n".utf8)
         if lines.isEmpty { return bytes }
         bytes.reserveCapacity(lines.reduce(bytes.count + UInt32.bitWidth) { $0 + $1.utf8.count + 1 })
@@ -40,7 +40,7 @@ enum TextCheckpoint {
     }
 
     /// nil where the bytes are not a whole checkpoint.
-    static func decode(_ bytes: [UInt8]) -> [[Substring]]? {
+    package static func decode(_ bytes: [UInt8]) -> [[Substring]]? {
         guard bytes.last == newline, let content = checked(bytes.dropLast()),
             let text = String(validating: content, as: UTF8.self)
         else { return nil }

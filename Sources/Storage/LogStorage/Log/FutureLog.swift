@@ -106,7 +106,7 @@ public struct FutureLog: Sendable {
     }
 
     private static func isOfLog(_ name: String) -> Bool {
-        LogFiles.parse(name) != nil
+        LogFiles.parse(name) != nil || name.hasSuffix(LogFiles.cutSuffix)
             || [
                 LogFiles.leaderEpochCheckpoint, LogFiles.transactionChecksums, LogFiles.partitionMetadata,
                 LogFiles.gapMarker,

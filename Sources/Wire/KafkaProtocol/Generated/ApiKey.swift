@@ -105,6 +105,8 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case describeBalancer = 1008
     case describeLag = 1009
     case describeClientTelemetry = 1010
+    case manageScrubber = 1012
+    case compareReplicas = 1013
 }
 
 extension ApiVersionTable {
@@ -211,5 +213,7 @@ extension ApiVersionTable {
         Row(.describeBalancer, "DescribeBalancer", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.describeLag, "DescribeLag", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.describeClientTelemetry, "DescribeClientTelemetry", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.manageScrubber, "ManageScrubber", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.compareReplicas, "CompareReplicas", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

@@ -220,6 +220,8 @@ import Testing
         try asker.call(BackupRoundRequest.self)
         try asker.call(DescribeLoadRequest.self)
         try asker.call(DescribeBalancerRequest.self)
+        try asker.call(ManageScrubberRequest.self)
+        try asker.call(CompareReplicasRequest.self)
         try asker.call(DescribeLagRequest.self)
         try asker.call(ForwardSchemaRequest.self) {
             $0.requestData = RegistryRequest(method: "DELETE", segments: ["config"], query: [], body: []).encoded

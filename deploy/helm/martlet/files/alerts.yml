@@ -87,6 +87,26 @@ groups:
         for: 0s
         labels: {severity: page}
         annotations: {summary: 'records are damaged on the disk and cannot be read: martlet doctor names them'}
+      - alert: DamageRepaired
+        expr: 'increase(martlet_log_repaired_ranges_total[1h]) + increase(martlet_scrubber_bad_files_total[1h]) > 0'
+        for: 0s
+        labels: {severity: ticket}
+        annotations: {summary: 'a broker has repaired records or files: check its disk'}
+      - alert: ReplicasDiffer
+        expr: 'martlet_scrubber_different_ranges > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations: {summary: 'replicas have different records, and no majority decides: martlet doctor names them'}
+      - alert: ScrubberBehind
+        expr: 'martlet_scrubber_pass_age_seconds > 14 * 86400'
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: 'a broker has not read all its replicas for two weeks: run martlet cluster verify'}
+      - alert: CutFilesKept
+        expr: 'martlet_log_cut_files > 0'
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: 'bytes that were removed from a log are kept in .cut files: martlet doctor names them'}
       - alert: RegistryBehind
         expr: 'martlet_registry_behind > 0'
         for: 2m

@@ -18,6 +18,7 @@ struct ClusterCommand: ParsableCommand {
             ],
             subcommands: [
                 ClusterShowCommand.self, ClusterBrokersCommand.self, ClusterClientsCommand.self,
+                ClusterVerifyCommand.self,
                 ClusterMoveCommand.self, ClusterDrainCommand.self,
                 ClusterBalanceCommand.self, ClusterMaintenanceCommand.self, ClusterCancelCommand.self,
                 ClusterRemoveCommand.self, ClusterSetFeaturesCommand.self,

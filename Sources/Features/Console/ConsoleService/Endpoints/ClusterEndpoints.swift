@@ -20,6 +20,7 @@ enum ClusterEndpoints {
             Endpoint(.get, path: "/findings", parameters: listParameters, handler: findings),
             AttentionEndpoint.endpoint,
             BalancerEndpoint.endpoint,
+            ScrubberEndpoint.endpoint,
             Endpoint(.get, path: "/brokers/{broker}/settings", parameters: listParameters, handler: brokerSettings),
             Endpoint(.get, path: "/clients", parameters: listParameters + ["topic", "internal"], handler: clients),
             Endpoint(.get, path: "/transactions", parameters: listParameters + ["open"], handler: transactions),

@@ -45,10 +45,28 @@ const MOVES = [
   prose("Reason", "reason", (reason, { repair }) => [repair && [badge("Repair", "warn"), " "], reason]),
 ];
 
+const SCRUBBERS = [
+  column("Broker", "broker"),
+  column("Last whole pass", "passAgeMs", age => (age == null ? muted("None yet") : `${format.duration(age)} ago`)),
+  column("Now", "running", scrubberActivity),
+  numeric("Repaired offsets", "repairedOffsets"),
+  numeric("Bad files", "badFiles"),
+  column("Open findings", "findings", openFindings),
+];
+
+/** The noun and the tone of each kind that needs an operator. */
+const OPEN_FINDINGS = {
+  damaged: ["damaged range", "bad"],
+  different: ["differing range", "bad"],
+  unchecked: ["unchecked replica", "warn"],
+  cutFile: [".cut file", "warn"],
+};
+
 export function overviewPage(signal) {
   const cluster = new Poll(signal, request => api.get("/cluster", {}, request));
   const findings = new Poll(signal, loadFindings, FINDINGS_INTERVAL);
   const plan = new Poll(signal, loadPlan, FINDINGS_INTERVAL);
+  const scrubbers = new Poll(signal, request => api.get("/scrubber", {}, request), FINDINGS_INTERVAL);
   const placeholder = `The last hour appears here${api.session.secured ? ", if you may describe the cluster" : ""}.`;
   const history = { samples: data => data.history, placeholder };
   const bytes = { In: "bytesInPerSecond", Out: "bytesOutPerSecond" };
@@ -61,6 +79,7 @@ export function overviewPage(signal) {
       chart(signal, cluster, { title: "Records", series: { In: "recordsInPerSecond" }, unit: format.rate, ...history })),
     section("Findings", part(signal, findings, findingList, NEEDS)),
     part(signal, cluster, machines, NEEDS),
+    part(signal, scrubbers, scrubberTable, NEEDS),
     part(signal, plan, balancerPlan, NEEDS),
   ];
 }
@@ -113,6 +132,23 @@ function summary(cluster) {
 function machines({ brokers }) {
   const disks = brokers.flatMap(broker => broker.disks.map(disk => ({ broker: broker.id, ...disk })));
   return [section("Brokers", table("brokers", BROKERS, brokers)), disks.length > 0 && section("Disks", table("disks", DISKS, disks))];
+}
+
+function scrubberTable({ brokers, problems }) {
+  return section("Scrubber", problems.map(problem => muted(problem)), table("scrubbers", SCRUBBERS, brokers));
+}
+
+function scrubberActivity(running, { enabled, checkedReplicas, totalReplicas }) {
+  if (running) return `Has read ${format.number(checkedReplicas)} of ${format.count(totalReplicas, "replica")}`;
+  return enabled ? "Idle" : "Off";
+}
+
+function openFindings(findings) {
+  const badges = Object.entries(OPEN_FINDINGS).flatMap(([kind, [noun, tone]]) => {
+    const count = findings.filter(finding => finding.kind === kind).length;
+    return count > 0 ? [badge(format.count(count, noun), tone), " "] : [];
+  });
+  return badges.length > 0 ? badges : format.NONE;
 }
 
 function diskUsage(total, { usableBytes }) {

@@ -1,0 +1,41 @@
+import MartletArgumentParsing
+import MartletBytes
+import MartletCommandSession
+import MartletServerAdmin
+
+struct ClusterVerifyCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "verify", abstract: "Read all replicas now, and repair what is damaged",
+            discussion: """
+                Every broker reads its replicas from its disks, and compares them with the other replicas. The command waits \
+                for the repairs. It ends with status 1 if damage remains, or if a broker or a replica could not be checked. \
+                If it is interrupted, the brokers stop within half a minute.
+                """,
+            examples: [
+                Example("check everything, as fast as the disks allow", "martlet cluster verify"),
+                Example("check one topic beside a heavy load", "martlet cluster verify orders --rate 50M"),
+            ], seeAlso: ["martlet doctor", "martlet log verify", "martlet remote verify"])
+    }
+
+    @Argument(isRequired: false, valueName: "TOPIC", kind: .topic, help: "Names of the topics. (default: all)")
+    var topics: [String]
+    @Option(valueName: "RATE", help: "Bytes per second that each broker reads at most, such as 500K or 50M.")
+    var rate: ByteRateArgument?
+    @OptionGroup var output: OutputOptions
+    @OptionGroup(title: "Connection options") var connection: ClusterOptions
+
+    func run() throws {
+        try ClusterSession.run(connection) { session in
+            let progress = ProgressLine(session: session, verb: "read")
+            let verification = ClusterVerification(
+                client: session.client, topics: topics, bytesPerSecond: rate?.bytesPerSecond, id: .random(),
+                onProgress: { progress.show($0.progressText) })
+            session.call(verification.start) { report in
+                progress.clear()
+                session.write(output.choose(report.text, object: report.json))
+                session.finish(report.isIntact ? .success : .failure)
+            }
+        }
+    }
+}

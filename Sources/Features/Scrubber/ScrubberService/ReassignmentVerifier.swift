@@ -1,0 +1,149 @@
+import MartletBrokerCore
+import MartletBytes
+import MartletCollections
+import MartletConfiguration
+import MartletController
+import MartletKafkaMessages
+import MartletLogStorage
+import MartletLogging
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+import MartletScrubbing
+
+/// Completes the reassignments that only remove replicas, once this broker's replica has all that the leaving ones have.
+///
+/// Each remaining broker does this, and the first one to succeed ends it for all. A replica is *queued*, then *read*, and
+/// then *judged* until its reassignment has ended. Nothing is stored: after a restart, the replica is read again.
+final class ReassignmentVerifier {
+    private static let shortPause = Interval.seconds(1)
+    private static let longPause = Interval.seconds(10)
+
+    private let replicas: LocalReplicas
+    private let remote: RemoteReplicas
+    private let comparer: ReplicaComparer
+    private let controllerChannel: ControllerChannel
+    /// The check of each reassignment that waits for this broker.
+    private var checks: [TopicIDPartition: ReplicaScrub] = [:]
+    private var queue: Deque<ReplicaScrub> = []
+    private var reading: ReplicaScrub?
+    private var log = LimitedLogger(Logger(label: "scrubber"), limit: 1)
+
+    init(
+        replicas: LocalReplicas, remote: RemoteReplicas, comparer: ReplicaComparer, controllerChannel: ControllerChannel
+    ) {
+        self.replicas = replicas
+        self.remote = remote
+        self.comparer = comparer
+        self.controllerChannel = controllerChannel
+    }
+
+    func metadataChanged(_ delta: ClusterDelta) {
+        checks = checks.filter { isAwaited($0.key) }
+        if let reading, !isCurrent(reading) { cancelReading() }
+        let topics = delta.changedTopics.compactMap { delta.image.topics[$0] }
+        let shrinking = topics.filter { $0.partitions.contains(where: \.isOnlyRemovingReplicas) }
+        for key in replicas.keys(in: shrinking) where isAwaited(key) && checks[key] == nil { enqueue(key) }
+        readNext()
+    }
+
+    func stop() {
+        checks = [:]
+        cancelReading()
+    }
+
+    private func isAwaited(_ key: TopicIDPartition) -> Bool {
+        guard let state = replicas.state(of: key), state.isOnlyRemovingReplicas else { return false }
+        let remaining = state.replicas.filter { !state.removingReplicas.contains($0) }
+        return remaining.contains(replicas.view.nodeID) && remaining.allSatisfy(state.inSyncReplicas.contains)
+    }
+
+    private func isCurrent(_ check: ReplicaScrub) -> Bool { checks[check.key] === check }
+
+    // MARK: Reading
+
+    private func enqueue(_ key: TopicIDPartition) {
+        let rate = ScrubRate(bytesPerSecond: replicas.view.configuration.current.balancer.bytesPerSecond)
+        let check = ReplicaScrub(of: key, rate: rate, replicas: replicas)
+        checks[key] = check
+        queue.append(check)
+    }
+
+    private func cancelReading() {
+        reading?.cancel()
+        reading = nil
+    }
+
+    private func readNext() {
+        while reading == nil, let check = queue.popFirst() {
+            guard isCurrent(check) else { continue }
+            reading = check
+            check.start { [self] result in
+                reading = nil
+                comparer.record(result, of: check.key)
+                if case .success = result { judge(check) } else { readAgainLater(check) }
+                readNext()
+            }
+        }
+    }
+
+    private func readAgainLater(_ check: ReplicaScrub) {
+        replicas.loop.schedule(after: Self.longPause) { [self] in
+            guard isCurrent(check) else { return }
+            enqueue(check.key)
+            readNext()
+        }
+    }
+
+    // MARK: Judging
+
+    private func judge(_ check: ReplicaScrub, after pause: Interval) {
+        replicas.loop.schedule(after: pause) { [self] in judge(check) }
+    }
+
+    private func judge(_ check: ReplicaScrub) {
+        guard isCurrent(check), let state = replicas.state(of: check.key) else { return }
+        replicas.describe(check.key) { [self] result in
+            guard case .success(let facts) = result else { return readAgainLater(check) }
+            // A log forgets its damage when it is opened again, so only a new read shows that a repair has worked.
+            if facts.corruptOffsets != check.remainingDamage {
+                if isCurrent(check) { enqueue(check.key) }
+                return readNext()
+            }
+            // A broker that was removed from the cluster does not come back with its records.
+            let leaving = state.removingReplicas.filter { replicas.view.image.brokers[$0] != nil }
+            confirmLoss(of: facts.corruptOffsets, in: check.key, on: leaving) { [self] isConfirmed in
+                if isConfirmed { return complete(check, partitionEpoch: state.partitionEpoch) }
+                log.warning(
+                    "a reassignment waits: a replica that is to leave may have records that are damaged here",
+                    at: replicas.loop.now, metadata: ["partition": "\(replicas.name(of: check.key))"])
+                judge(check, after: Self.longPause)
+            }
+        }
+    }
+
+    /// Finds out whether none of the brokers can read a record at these offsets. A failed repair does not prove that: this
+    /// disk may have been full, or the other broker away.
+    private func confirmLoss(
+        of ranges: [Range<Int64>], in key: TopicIDPartition, on brokers: [NodeID], completion: @escaping (Bool) -> Void
+    ) {
+        guard let offsets = ranges.first, !brokers.isEmpty else { return completion(true) }
+        remote.send(CompareReplicasRequest(reading: offsets, of: key, committedIn: nil), to: brokers) {
+            [self] responses in
+            guard let responses, !responses.contains(where: \.hasRecords),
+                let end = responses.map(\.readEndOffset).min(), end > offsets.lowerBound
+            else { return completion(false) }
+            let rest = end < offsets.upperBound ? [end..<offsets.upperBound] : []
+            confirmLoss(of: rest + ranges.dropFirst(), in: key, on: brokers, completion: completion)
+        }
+    }
+
+    private func complete(_ check: ReplicaScrub, partitionEpoch: Int32) {
+        controllerChannel.decide { [key = check.key] controller, _ in
+            controller.completeVerifiedReassignment(of: key, partitionEpoch: partitionEpoch)
+        } completion: { [self] (_: Void?, _) in
+            // This does nothing if the reassignment has ended.
+            judge(check, after: Self.shortPause)
+        }
+    }
+}
