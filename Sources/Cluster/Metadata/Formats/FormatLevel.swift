@@ -11,6 +11,7 @@
 /// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |
 /// | | A version byte in the cursors and event ids of the HTTP API. |
 /// | 2 | A second copy of the entry in `metadata-entry-checkpoint`. |
+/// | | Brokers compare their replicas, and verify one before a reassignment only removes others. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -29,6 +30,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether a broker's `metadata-entry-checkpoint` has its entry twice.
     public var repeatsNewestEntry: Bool { self >= .two }
+
+    /// Whether every broker has a scrubber, so that others may wait for it.
+    public var hasScrubbers: Bool { self >= .two }
 
     /// Whether restore points include the brokers' defaults of retention.
     public var hasRetentionDefaults: Bool { self >= .one }

@@ -107,6 +107,7 @@ public struct FutureLog: Sendable {
 
     private static func isOfLog(_ name: String) -> Bool {
         LogFiles.parse(name) != nil || StartMarker.parse(name) != nil || LogFiles.rebuildOffset(name) != nil
+            || name.hasSuffix(LogFiles.cutSuffix)
             || [
                 LogFiles.leaderEpochCheckpoint, LogFiles.transactionChecksums, LogFiles.partitionMetadata,
                 LogFiles.gapMarker, LogFiles.lostSummaryMarker,
