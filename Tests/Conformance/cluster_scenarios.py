@@ -591,6 +591,8 @@ def assignments_to_a_stopped_broker(session):
                 f"{label}, {path[-1]} twice", "ListPartitionReassignments", 0, twice(listing, *path), at=[2]
             )
     session.compare("away from it", "AlterPartitionReassignments", 0, reassignment("taken-over", [1]), at=[2])
+    # Martlet first reads the replica that stays.
+    session.partition("taken-over", lambda row: row["ReplicaNodes"] == [1])
     describe("away from it", "taken-over")
     session.compare("on the stopped broker", "DeleteTopics", 5, {**TIMEOUT, "TopicNames": ["offline"]}, at=[2])
     describe("deleted", "offline")

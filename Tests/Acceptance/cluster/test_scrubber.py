@@ -1,9 +1,11 @@
 """The scrubber, `cluster verify`, and moves that keep the last good copy."""
 
 import json
+import re
 import struct
 
 import pytest
+from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from testkit import brokers
@@ -114,6 +116,39 @@ def test_the_background_pass_repairs_a_follower(cluster):
     damage(cluster.brokers[1])
     cluster.call("config", "set", "--broker", "default", f"{RATE}=1000000", f"{INTERVAL}=500")
     wait_until(lambda: segment(cluster.brokers[1]).read_bytes() == right)
+
+
+@pytest.mark.nightly
+def test_compaction_retention_and_crashes_are_no_damage(tmp_path):
+    settings = {RATE: 50 << 20, INTERVAL: 100, "log.cleaner.backoff.ms": 100, "log.roll.ms": 200}
+    settings |= {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms": 0}
+    settings |= {"transaction.state.log.num.partitions": 1, "log.index.interval.bytes": 100}
+    topics = {"plain": "retention.ms=-1", "compacted": "cleanup.policy=compact", "short": "retention.ms=1000"}
+    with Cluster(tmp_path, settings) as cluster:
+        for topic, setting in topics.items():
+            cluster.call("topic", "create", topic, "--config", setting)
+        producer = Producer({"bootstrap.servers": cluster.address, "transactional.id": "p"})
+        producer.init_transactions()
+        for number in range(150):
+            producer.begin_transaction()
+            for topic in topics:
+                for key in (number % 7, number):
+                    producer.produce(topic, key=str(key), value=bytes(500))
+            producer.flush()
+            if number % 3:
+                producer.commit_transaction()
+            else:
+                producer.abort_transaction()
+            if number % 50 == 25:
+                cluster.kill([cluster.brokers[number // 50]])
+        cluster.heal()
+        cluster.call("config", "set", "--topic", "compacted", "cleanup.policy=delete")
+        cluster.brokers[0].stop()
+        cluster.brokers[0].start()
+        cluster.heal()
+        assert verify(cluster, status=0) == []
+        for broker in cluster.brokers:
+            assert re.findall(".*(?:corrupt|damaged|other records|not be checked).*", broker.log_text()) == []
 
 
 def test_a_move_repairs_the_replica_that_it_keeps(cluster):

@@ -74,6 +74,7 @@ WITHOUT_RIGHTS = {
     **dict.fromkeys(
         [
             "getBalancerPlan",
+            "getScrubber",
             "listBrokerSettings",
             "getTopic",
             "deleteTopic",

@@ -8,7 +8,7 @@ import MartletRuntime
 
 /// Has every broker scrub its replicas now, and waits until the comparisons and the repairs have ended.
 package final class ClusterVerification {
-    private static let pollInterval = Interval.milliseconds(100)
+    private static let pollInterval = Interval.milliseconds(50)
 
     private let client: Client
     private let request: ManageScrubberRequest

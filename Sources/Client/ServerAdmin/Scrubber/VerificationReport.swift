@@ -80,7 +80,8 @@ extension ManageScrubberResponse {
             response[keyPath: counter] = max(self[keyPath: counter] &- baseline[keyPath: counter], 0)
         }
         for old in baseline.findings.of(.repaired) + findings.of(.cutFile) {
-            if let index = response.findings.firstIndex(of: old) { response.findings.remove(at: index) }
+            let index = response.findings.firstIndex { $0.kind == old.kind && $0.text == old.text }
+            if let index { response.findings.remove(at: index) }
         }
         return response
     }

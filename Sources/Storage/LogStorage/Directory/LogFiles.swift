@@ -13,6 +13,8 @@ enum LogFiles {
     static let leaderEpochCheckpoint = "leader-epoch-checkpoint"
     static let partitionMetadata = "partition.metadata"
     static let transactionChecksums = "transaction-index-checksums"
+    /// An empty file that says that compaction has replaced a segment at some time.
+    static let compactionMarker = "compacted"
     static let deletedSuffix = ".deleted"
     static let cleanedSuffix = ".cleaned"
     static let swapSuffix = ".swap"

@@ -1,4 +1,5 @@
 import MartletFiles
+import MartletRecords
 
 /// Copies a log to another log directory while it is in use. Each `pass` copies what was added since the one before;
 /// `finish`, after the log was closed, completes the copy and makes it durable. For the blocking pool.
@@ -21,6 +22,8 @@ public struct FutureLog: Sendable {
     private var part: (name: String, status: FileStatus, bytes: Int64)?
     /// Whether the last pass copied everything up to its position.
     public private(set) var isCaughtUp = false
+    /// The segments that `verifyNextSegment` has yet to compare; nil before its first call.
+    private var unverified: [String]?
 
     /// Bytes of records copied so far.
     public private(set) var bytes: Int64 = 0
@@ -73,6 +76,34 @@ public struct FutureLog: Sendable {
         return 0
     }
 
+    /// Whether all segments that were copied before the first `verifyNextSegment` have been compared.
+    public var isVerified: Bool { unverified?.isEmpty ?? false }
+
+    /// Reads the copy of one segment back from its disk. The next pass copies it again if it differs from the original, or
+    /// cannot be read. A move can take hours, and it ends by deleting what may be the only other copy.
+    public mutating func verifyNextSegment() {
+        var sizes = copied.mapValues(\.size)
+        if let growing, sizes[growing.name] == nil { sizes[growing.name] = growing.bytes }
+        if unverified == nil { unverified = sizes.keys.sorted() }
+        let next = unverified?.popLast()
+        guard let name = next, (try? isCopyEqual(name, upTo: sizes[name] ?? 0)) != true else { return }
+        copied[name] = nil
+        if growing?.name == name { growing = nil }
+        if part?.name == name { part = nil }
+    }
+
+    private func isCopyEqual(_ name: String, upTo size: Int64) throws(FileError) -> Bool {
+        let original = try fileSystem.open("\(source)/\(name)", .read)
+        let copy = try fileSystem.open("\(directory)/\(name)", .read)
+        let step = 1 << 20
+        for position in stride(from: 0, to: size, by: step) {
+            let count = min(step, Int(size - position))
+            let expected = try original.withStoredBytes(at: position, count: count, CRC32C.of)
+            guard try copy.withStoredBytes(at: position, count: count, CRC32C.of) == expected else { return false }
+        }
+        return true
+    }
+
     /// Copies the rest of a log that is closed, and makes the copy durable.
     ///
     /// - Throws: if the source cannot be read, or the copy cannot be written or synced.
@@ -109,7 +140,7 @@ public struct FutureLog: Sendable {
         LogFiles.parse(name) != nil || name.hasSuffix(LogFiles.cutSuffix)
             || [
                 LogFiles.leaderEpochCheckpoint, LogFiles.transactionChecksums, LogFiles.partitionMetadata,
-                LogFiles.gapMarker,
+                LogFiles.gapMarker, LogFiles.compactionMarker,
             ].contains(name)
     }
 

@@ -16,7 +16,7 @@ struct SegmentScrub: Sendable {
     private let slice: LogSlice
     private let location: LogLocation
     private let epochs: LeaderEpochCache
-    private let mayHaveGaps: Bool
+    private var mayHaveGaps: Bool
     /// A copy that ends where the file does.
     private var segment: Segment
     private var reading: ScrubReading
@@ -55,6 +55,7 @@ struct SegmentScrub: Sendable {
         guard try hasSize(segment.writtenSize, kind: .log) else { return .log }
         guard try hasSize(segment.offsetIndex.storedSize, kind: .offsetIndex) else { return .offsetIndex }
         guard try hasSize(segment.timeIndex.storedSize, kind: .timeIndex) else { return .timeIndex }
+        if !mayHaveGaps { mayHaveGaps = try wasEverCompacted() }
         try readBatches()
         for entry in try entries(of: segment.offsetIndex, kind: .offsetIndex, relativeOffset: { $0.relativeOffset }) {
             guard batch(endingAt: entry.relativeOffset)?.position == Int64(entry.position) else { return .offsetIndex }
@@ -70,6 +71,16 @@ struct SegmentScrub: Sendable {
             let size = try location.fileSystem.status(location.path(baseOffset, kind))?.size ?? 0
             let mayGrow = !segment.isSealed || segment.needsSealing
             return mayGrow ? size >= expected : size == expected
+        } catch {
+            throw .file(error)
+        }
+    }
+
+    /// The log itself may not know: a change of `cleanup.policy` can end its first compaction early, and the cleaner's
+    /// checkpoint can be lost. Its gaps would then stop all consumers.
+    private func wasEverCompacted() throws(ReadFailure) -> Bool {
+        do {
+            return try location.fileSystem.status("\(location.directory)/\(LogFiles.compactionMarker)") != nil
         } catch {
             throw .file(error)
         }

@@ -130,9 +130,23 @@ final class PartitionMover {
         move.passes += 1
         let rest = limit.map { PartitionMover.chunk($0) } ?? PartitionMover.smallPass
         if bytes > rest, limit != nil || move.passes < PartitionMover.maximumPasses { return copyMore(move) }
+        guard move.copy.isVerified else { return verifyCopy(move) }
         move.state = .draining
         move.source.status.move = .draining
         closeWhenAtRest(move)
+    }
+
+    private func verifyCopy(_ move: PartitionMove) {
+        guard isUnderWay(move) else { return abandon(move) }
+        guard !move.copy.isVerified else { return copyMore(move) }
+        resources.runOnPool({ [begun = move.copy] in
+            var copy = begun
+            copy.verifyNextSegment()
+            return copy
+        }) { [weak self] copy in
+            move.copy = copy
+            self?.verifyCopy(move)
+        }
     }
 
     private func closeWhenAtRest(_ move: PartitionMove) {

@@ -136,8 +136,27 @@ import Testing
         var cluster = try cluster([1, 2, 3])
         _ = try cluster.alterInSync("t", to: [1, 2])
         _ = try cluster.reassign("t", to: [2, 3])
+        try cluster.verifyReplica(of: "t")
         #expect(cluster.summary("t") == "leader 1 in sync 1,2 removing 1")
         _ = try cluster.alterInSync("t", to: [1, 2, 3])
+        try cluster.verifyReplica(of: "t")
+        #expect(cluster.summary("t") == "leader 2 in sync 2,3")
+    }
+
+    @Test func replicasAreOnlyRemovedForAVerifiedOne() throws {
+        var cluster = try cluster([1, 2, 3])
+        _ = try cluster.reassign("t", to: [2, 3])
+        try cluster.take(cluster.controller.upkeep(balancesLeaders: false).records)
+        try cluster.verifyReplica(of: "t", partitionEpoch: 0)
+        #expect(cluster.summary("t") == "leader 1 in sync 1,2,3 removing 1")
+        try cluster.verifyReplica(of: "t")
+        #expect(cluster.summary("t") == "leader 2 in sync 2,3")
+    }
+
+    @Test func brokersOfAnEarlierVersionAreNotAwaited() throws {
+        var cluster = try cluster([1, 2, 3])
+        try cluster.resetFormatLevel()
+        _ = try cluster.reassign("t", to: [2, 3])
         #expect(cluster.summary("t") == "leader 2 in sync 2,3")
     }
 

@@ -69,7 +69,7 @@ private struct ClusterModel {
         let broker = pick(brokers)
         let name = "t\(Int.random(in: 1...3, using: &random))"
         let partition = Int.random(in: 0..<2, using: &random)
-        switch Int.random(in: 0..<20, using: &random) {
+        switch Int.random(in: 0..<21, using: &random) {
         case 0...2:
             let lost = some(brokers, atMost: 3)
             try cluster.fence(lost)
@@ -97,6 +97,9 @@ private struct ClusterModel {
             try cluster.take(cluster.controller.upkeep().records)
             return "upkeep"
         case 18: return try unregister(broker)
+        case 19:
+            try cluster.verifyReplica(of: name, partition: partition)
+            return "verify \(name)-\(partition)"
         default:
             write()
             return "write"

@@ -125,6 +125,7 @@ import Testing
 
         // Whoever gives the topic fewer replicas has chosen its factor.
         _ = try cluster.reassign(name, to: [1, 2])
+        try cluster.verifyReplica(of: name)
         #expect(cluster.image.configuration(of: .allBrokers)["offsets.topic.replication.factor"] == "2")
         #expect(try upkeep(&cluster) == 0)
     }
@@ -153,6 +154,7 @@ import Testing
             _ = try cluster.reassign(name, to: staying)
             if let state = cluster.image.topics[name]?.partitions[0], state.isReassigning {
                 _ = try cluster.alterInSync(name, to: state.replicas)
+                try cluster.verifyReplica(of: name)
             }
         }
         for id in [2, 3] as [NodeID] where !staying.contains(id) {

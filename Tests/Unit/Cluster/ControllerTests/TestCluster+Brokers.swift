@@ -78,6 +78,15 @@ extension TestCluster {
             inSyncReplicas: ids.map { ($0, epoch(of: $0)) })
     }
 
+    /// Reports that a remaining replica was verified, by default in the partition's present epoch.
+    mutating func verifyReplica(of name: String, partition: Int = 0, partitionEpoch: Int32? = nil) throws {
+        guard let topic = image.topics[name] else { return }
+        let result = controller.completeVerifiedReassignment(
+            of: TopicIDPartition(topicID: topic.id, partition: Int32(partition)),
+            partitionEpoch: partitionEpoch ?? topic.partitions[partition].partitionEpoch)
+        try take(result.records)
+    }
+
     /// - Parameter replicas: nil cancels the reassignment.
     mutating func reassign(
         _ name: String, _ partition: Int = 0, to replicas: [NodeID]?, mayChangeFactor: Bool = true

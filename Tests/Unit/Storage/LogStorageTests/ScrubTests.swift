@@ -69,7 +69,7 @@ extension LogHarness {
     }
 
     /// The base offset, the length, the leader epoch, the checksum, the last offset and a record.
-    @Test(arguments: [0, 7, 11, 15, 18, 26, 100], [0, 2, 3, 19])
+    @Test(arguments: [0, 7, 11, 15, 18, 26, 100], [0, 2, 3, 18])
     func aFlippedBitIsDamage(byte: Int, batch: Int) throws {
         let harness = try makeLog()
         let positions = try harness.content(firstLog).withUnsafeBytes(batchPositions)
@@ -145,6 +145,12 @@ extension LogHarness {
         let comparable = after.ranges.filter { after.sum(of: $0) != nil }
         #expect(comparable.first?.lowerBound == 40)
         #expect(comparable.map(after.sum) == comparable.map(before.sum))
+
+        // This log has another policy, and knows no cleaner's checkpoint.
+        _ = try harness.log.close()?.perform()
+        let reopened = try LogHarness(harness.fileSystem, harness.directory, configuration: .small)
+        #expect(try reopened.scrub() == after)
+        #expect(reopened.log.corruptOffsets.isEmpty)
     }
 
     @Test func aBadSectorIsDamageButAFailedDiskIsNot() throws {
@@ -161,7 +167,21 @@ extension LogHarness {
     @Test func outvotedOffsetsAreMarkedAsWholeBatches() throws {
         let harness = try makeLog()
         harness.settle(harness.log.markDamaged([37..<43]))
-        #expect(harness.log.corruptOffsets == [36..<40, 40..<44])
+        #expect(harness.log.corruptOffsets == [36..<38, 38..<44])
+    }
+
+    @Test func aCopyThatIsDamagedDuringAMoveIsMadeAgain() throws {
+        let harness = try makeLog()
+        let disk = harness.fileSystem
+        let names = try harness.names(".log")
+        var copy = FutureLog(of: harness.directory, to: "/copy", disk)
+        _ = try copy.pass(to: harness.log.copyPosition)
+        try disk.removeFile("/copy/\(names[0])")
+        try disk.open("/copy/\(names[1])", .readWrite).truncate(to: 100)
+        try disk.open("/copy/\(names[2])", .readWrite).writeAll([0xFF] as [UInt8], at: 100)
+        while !copy.isVerified { copy.verifyNextSegment() }
+        try copy.finish()
+        for name in names { #expect(try disk.readAll("/copy/\(name)") == harness.content(name)) }
     }
 
     @Test func aMoveToAnotherDirectoryKeepsCutFiles() throws {

@@ -7,7 +7,7 @@ import Testing
 @Suite struct ReplicaVerdictTests {
     /// A digest of the offsets from 0 on, with one part for each. nil is an offset that was not read.
     private func digest(_ sums: Int64?...) throws -> LogDigest {
-        let encoded = sums.flatMap { [$0 ?? 0, $0 == nil ? 0 : 1] }
+        let encoded = sums.flatMap { sum -> [Int64] in [sum ?? 0, sum == nil ? 0 : 1] }
         return try #require(LogDigest(startOffset: 0, endOffset: Int64(sums.count), encoded: encoded))
     }
 
