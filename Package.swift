@@ -161,8 +161,8 @@ let clusterTargets: [Target] = [
     tests(
         "Cluster/Controller",
         [
-            "Authorization", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections", "MartletConfiguration",
-            "Metadata", "MirrorController", "Mirroring",
+            "Authorization", "Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "MartletConfiguration", "Metadata", "MirrorController", "Mirroring",
         ]),
     library(
         "Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "Metadata"],

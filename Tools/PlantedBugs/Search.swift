@@ -110,6 +110,7 @@ extension PlantedBug {
         case .acknowledgedBeforeReplication, .followerAheadOfSync, .truncatedToHighWatermark, .epochAdoptedFromFetch,
             .emptiedDirectoryKept, .uncleanElection, .moveEndsBeforeReplicasAreInSync:
             [.cluster]
+        case .electedWithoutComparison, .shorterLogElected: [.cluster]
         case .joinedAtHighWatermark, .joiningReplicasCounted: [.joiningReplicas]
         case .offsetCountedBeforeComparison: [.divergingReplicas]
         case .recordsTakenBackInEpoch: [.fullLeaders]

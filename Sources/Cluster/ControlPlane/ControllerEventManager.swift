@@ -68,9 +68,10 @@ final class ControllerEventManager {
     /// if it could not be stored.
     func registerAlone(_ endpoints: [BrokerEndpoint], _ context: BrokerContext, completion: @escaping (Bool) -> Void) {
         decide { [self] controller, _ in
-            let registration = BrokerRegistration(
+            var registration = BrokerRegistration(
                 brokerId: context.nodeID, incarnationId: context.incarnationID, endpoints: endpoints,
                 rack: context.configuration.rack, logDirectories: context.directories.map(\.id))
+            registration.lowestLeaderEpoch = .lowest(at: loop.wallTime)
             return decision(controller.registerBroker(registration)) { epoch in completion(epoch != nil) }
         }
     }

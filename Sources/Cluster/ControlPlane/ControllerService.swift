@@ -21,7 +21,6 @@ package final class ControllerService: ShardService {
             ServedApi(.renewDelegationToken, RenewDelegationTokenHandler.handle),
             ServedApi(.expireDelegationToken, ExpireDelegationTokenHandler.handle),
             ServedApi(.describeDelegationToken, DescribeDelegationTokenHandler.handle),
-            ServedApi(.electLeaders, ElectLeadersHandler.handle),
             ServedApi(.incrementalAlterConfigs, IncrementalAlterConfigsHandler.handle),
             ServedApi(.alterPartitionReassignments, AlterPartitionReassignmentsHandler.handle),
             ServedApi(.listPartitionReassignments, ListPartitionReassignmentsHandler.handle),

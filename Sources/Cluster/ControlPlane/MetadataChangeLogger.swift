@@ -16,7 +16,7 @@ struct MetadataChangeLogger {
     init(_ logger: Logger) { log = LimitedLogger(logger) }
 
     mutating func record(_ delta: ClusterDelta, at now: MonotonicTime) {
-        logUncleanElections(delta, at: now)
+        logElections(delta, at: now)
         guard log.logger.isEnabled(.info) else { return }
         for (id, name) in delta.removedTopics.sorted(by: { $0.value < $1.value }) {
             log.info(
@@ -36,20 +36,34 @@ struct MetadataChangeLogger {
     /// Logs how many lines the rate limit dropped in the last second. To be called at regular intervals.
     mutating func settle(at now: MonotonicTime) { log.settle(at: now) }
 
-    private mutating func logUncleanElections(_ delta: ClusterDelta, at now: MonotonicTime) {
-        var names: [String] = []
+    private mutating func logElections(_ delta: ClusterDelta, at now: MonotonicTime) {
+        var unclean: [String] = []
+        var doubtful: [String] = []
         for id in delta.changedTopics {
             guard let old = delta.base.topics[id], let new = delta.image.topics[id] else { continue }
-            for (index, (before, after)) in zip(old.partitions, new.partitions).enumerated()
-            where after.isElectedUncleanly(after: before) {
-                names.append("\(new.name)-\(index)")
+            for (index, (before, after)) in zip(old.partitions, new.partitions).enumerated() {
+                if after.isElectedUncleanly(after: before) {
+                    unclean.append("\(new.name)-\(index)")
+                } else if !after.doubtedReplicas.allSatisfy(before.doubtedReplicas.contains) {
+                    doubtful.append("\(new.name)-\(index)")
+                }
             }
         }
-        guard !names.isEmpty else { return }
-        let shown = names.sorted().prefix(MetadataChangeLogger.partitionLimit).joined(separator: ",")
-        log.error(
-            "replicas that were not in sync have become leaders: acknowledged records may be lost", at: now,
-            metadata: ["count": LogValue(names.count), "partitions": "\(shown)"])
+        if !unclean.isEmpty {
+            log.error(
+                "replicas that were not in sync have become leaders: acknowledged records may be lost", at: now,
+                metadata: MetadataChangeLogger.metadata(partitions: unclean))
+        }
+        if !doubtful.isEmpty {
+            log.warning(
+                "leaders were elected whose logs no other replica confirms: if their disks were set back, records are lost",
+                at: now, metadata: MetadataChangeLogger.metadata(partitions: doubtful))
+        }
+    }
+
+    private static func metadata(partitions: [String]) -> LogMetadata {
+        let shown = partitions.sorted().prefix(partitionLimit).joined(separator: ",")
+        return ["count": LogValue(partitions.count), "partitions": "\(shown)"]
     }
 
     private mutating func record(_ topic: TopicImage, before: TopicImage?, _ delta: ClusterDelta, at now: MonotonicTime)

@@ -27,6 +27,8 @@ public struct BrokerRegistration: Sendable {
     /// Whether other log directories than the registered ones are refused, with LEADER_NOT_AVAILABLE, unless other brokers lead all
     /// partitions of this one.
     public var needsOtherLeaders = false
+    /// For a broker that is alone: `LeaderEpoch.lowest(at:)` of its start.
+    public var lowestLeaderEpoch: LeaderEpoch = 0
 
     public init(
         brokerId: NodeID, incarnationId: UUID, endpoints: [BrokerEndpoint], rack: String? = nil,

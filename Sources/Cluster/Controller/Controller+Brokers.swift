@@ -112,7 +112,8 @@ extension Controller {
         let id = registration.brokerId
         var records = [registration.record(epoch: epoch, configuration: configuration)]
         let leads = image.topics.all.contains { $0.partitions.contains { $0.leader == id } }
-        if leads { records.append(.leaderEpochRise(LeaderEpochRiseRecord(brokerId: id))) }
+        let lowest = image.formatLevel.hasClockLeaderEpochs ? registration.lowestLeaderEpoch : 0
+        if leads { records.append(.leaderEpochRise(LeaderEpochRiseRecord(brokerId: id, lowestEpoch: lowest))) }
         let next = after(records)
         return records + next.changePartitions(of: next.image.topics.all) { $0.leader == .none }
     }

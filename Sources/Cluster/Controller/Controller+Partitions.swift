@@ -53,7 +53,7 @@ extension Controller {
         return ElectionRules(
             minimumInSyncReplicas: Int(clamping: value(.minInSyncReplicas)?.integer ?? 1),
             isUncleanAllowed: value(.uncleanLeaderElectionEnable)?.boolean ?? false,
-            hasEligibleReplicas: image.hasEligibleReplicas,
+            hasEligibleReplicas: image.hasEligibleReplicas, comparesLogs: image.comparesLogs,
             brokers: image.brokers)
     }
 

@@ -37,6 +37,7 @@ extension DeleteShareGroupOffsetsResponse: Outcome {}
 extension DeleteTopicsResponse.DeletableTopicResult: Outcome {}
 extension DescribeAclsResponse: Outcome {}
 extension DescribeBalancerResponse: Outcome {}
+extension DescribeElectionsResponse: Outcome {}
 extension DescribeLoadResponse: Outcome {}
 extension DescribeQuorumResponse: Outcome {}
 extension DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult: Outcome {}

@@ -10,6 +10,8 @@ struct ElectionRules {
     var isUncleanAllowed: Bool
     /// Whether replicas stay eligible that leave the in-sync replicas (KIP-966). Without it the last member never leaves.
     var hasEligibleReplicas: Bool
+    /// Whether only a `LogComparison` elects a leader when no in-sync replica is left.
+    var comparesLogs: Bool
     /// The brokers that may lead.
     var brokers: [NodeID: BrokerImage]
 
@@ -19,13 +21,15 @@ struct ElectionRules {
 /// A change of one partition. The caller changes `state`; `conclude` completes a reassignment, keeps the eligible leader
 /// replicas, elects a leader where one is needed, and raises the epochs.
 struct PartitionChange {
-    enum Election {
+    enum Election: Equatable {
         /// The leader stays if it can.
         case available
         /// The first replica leads if it is in sync.
         case preferred
-        /// As `available`, but a partition without a candidate gets any active replica as its leader.
+        /// As `available`, but a partition without a candidate gets any active replica as its leader, unless logs are compared.
         case unclean
+        /// A comparison of logs has chosen this replica.
+        case compared(winner: NodeID)
     }
 
     let before: PartitionState
@@ -55,6 +59,7 @@ struct PartitionChange {
         completeReassignment()
         keepEligibleReplicas(rules)
         elect(rules, election)
+        updateElectionResult()
         checkInvariants(rules)
         guard state != before else { return nil }
         if state.leader != before.leader || !before.replicas.allSatisfy(state.replicas.contains) {
@@ -71,7 +76,8 @@ struct PartitionChange {
             !state.eligibleLeaderReplicas.contains(where: inSync.contains), "an eligible replica is not in sync")
         if state.leader == .none {
             let hasCandidate = state.replicas.contains { inSync.contains($0) && rules.isActive($0) }
-            precondition(!hasCandidate, "a partition with an active in-sync replica has a leader")
+            precondition(
+                !hasCandidate || needsComparison(rules), "a partition with an active in-sync replica has a leader")
         } else {
             precondition(inSync.contains(state.leader), "a leader is one of the in-sync replicas")
             precondition(rules.brokers[state.leader]?.isFenced == false, "a fenced broker does not lead")
@@ -107,8 +113,29 @@ struct PartitionChange {
         state.eligibleLeaderReplicas = keeps ? complete.filter { !state.inSyncReplicas.contains($0) } : []
     }
 
+    /// Whether the lead cannot pass straight from a leader to an in-sync replica. Without eligible replicas, the last in-sync
+    /// ones keep their places over a restart, but the partition has no leader in between.
+    private func needsComparison(_ rules: ElectionRules) -> Bool {
+        guard rules.comparesLogs, state.hasLogsToCompare else { return false }
+        return before.leader == .none || state.inSyncReplicas.isEmpty || candidate(rules, .available) == nil
+    }
+
+    private mutating func updateElectionResult() {
+        guard var result = state.election, state.leader != .none else { return }
+        let outOfSync = state.replicas.filter { !state.inSyncReplicas.contains($0) }
+        result.doubtedReplicas.removeAll { !outOfSync.contains($0) }
+        if result.kind == .offline { result.kind = .clean }
+        state.election = outOfSync.isEmpty ? nil : result
+    }
+
     private mutating func elect(_ rules: ElectionRules, _ election: Election) {
-        if let leader = candidate(rules, election) {
+        if case .compared(let winner) = election {
+            lead(from: winner, rules)
+            if state.election?.kind == .unclean { state.eligibleLeaderReplicas = [] }
+            state.leader = winner
+        } else if needsComparison(rules) {
+            state.leader = .none
+        } else if let leader = candidate(rules, election) {
             if !state.inSyncReplicas.contains(leader) { lead(from: leader, rules) }
             state.leader = leader
         } else if let leader = lastResort(rules, election) {
@@ -138,7 +165,7 @@ struct PartitionChange {
         return isServing && state.inSyncReplicas.contains(before.leader) ? before.leader : nil
     }
 
-    /// An eligible replica becomes the only one in sync. The others stay eligible if that is fewer than the minimum.
+    /// A replica becomes the only one in sync. The others stay eligible if that is fewer than the minimum.
     private mutating func lead(from leader: NodeID, _ rules: ElectionRules) {
         state.inSyncReplicas = [leader]
         let isEnough = state.minimumInSyncReplicas(rules.minimumInSyncReplicas) <= 1

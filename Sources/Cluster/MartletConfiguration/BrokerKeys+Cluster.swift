@@ -56,6 +56,12 @@ extension BrokerSetting<Bool> {
 }
 
 extension BrokerSetting<Int64> {
+    public static let electionWaitMs = Self(
+        long(
+            "martlet.election.wait.ms", 30_000, .atLeast(-1), update: .clusterWide,
+            about:
+                "Milliseconds that an election waits for absent replicas if no in-sync one has kept running; -1 for no limit."
+        ))
     public static let diskTimeoutMs = Self(
         int(
             "martlet.disk.timeout.ms", 3_000, .atLeast(1),
@@ -81,5 +87,5 @@ extension BrokerKeys {
         .metadataStore, .metadataStoreUser, .metadataStorePasswordFile, .metadataStoreCaFile,
         .metadataStoreCertificateFile, .metadataStoreKeyFile, .metadataStoreCompact, .diskTimeoutMs,
         .interBrokerListenerName, .securityInterBrokerProtocol, .replicaSelectorClass, .autoLeaderRebalanceEnable,
-        .leaderImbalanceCheckIntervalSeconds)
+        .leaderImbalanceCheckIntervalSeconds, .electionWaitMs)
 }

@@ -133,7 +133,7 @@ public struct ClusterDelta: Sendable {
         case .topic(let record): try apply(record)
         case .partition: preconditionFailure("partition records are applied above")
         case .topicRemoval(let record): try apply(record)
-        case .leaderEpochRise(let record): raiseLeaderEpochs(of: record.brokerId)
+        case .leaderEpochRise(let record): raiseLeaderEpochs(of: record.brokerId, toAtLeast: record.lowestEpoch)
         case .acl(let record):
             image.acls.apply(record)
             if record.isRemoval { image.mirrors.removeOrigins(of: .acl(record.rule)) }
@@ -200,10 +200,10 @@ public struct ClusterDelta: Sendable {
         changedConfigurations.insert(resource)
     }
 
-    private mutating func raiseLeaderEpochs(of brokerId: NodeID) {
+    private mutating func raiseLeaderEpochs(of brokerId: NodeID, toAtLeast lowest: LeaderEpoch) {
         for var topic in image.topics.all where topic.partitions.contains(where: { $0.leader == brokerId }) {
             for index in topic.partitions.indices where topic.partitions[index].leader == brokerId {
-                topic.partitions[index].leaderEpoch = topic.partitions[index].leaderEpoch.next
+                topic.partitions[index].leaderEpoch = max(topic.partitions[index].leaderEpoch.next, lowest)
                 topic.partitions[index].partitionEpoch &+= 1
             }
             image.topics.replace(topic)

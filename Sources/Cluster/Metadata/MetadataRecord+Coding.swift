@@ -33,17 +33,18 @@ private enum RecordType: UInt16 {
 
     var newestVersion: UInt8 {
         switch self {
-        case .brokerRegistration: 2
-        case .brokerFencing, .partition: 1
+        case .brokerRegistration, .partition: 2
+        case .brokerFencing, .leaderEpochRise: 1
         default: 0
         }
     }
 }
 
 extension PartitionState {
-    /// Whether all fields are empty that only version 1 of the record has.
-    fileprivate var hasOnlyFirstFields: Bool {
-        eligibleLeaderReplicas.isEmpty && lastKnownLeader == .none && !isReassigning
+    /// The lowest version of the record that has all fields which are set.
+    fileprivate var recordVersion: UInt8 {
+        guard election == nil else { return 2 }
+        return eligibleLeaderReplicas.isEmpty && lastKnownLeader == .none && !isReassigning ? 0 : 1
     }
 }
 
@@ -80,7 +81,8 @@ extension MetadataRecord {
         switch self {
         case .brokerRegistration(let record): record.version
         case .brokerFencing(let record): record.isStopping ? 1 : 0
-        case .partition(let record): record.state.hasOnlyFirstFields ? 0 : 1
+        case .partition(let record): record.state.recordVersion
+        case .leaderEpochRise(let record): record.lowestEpoch == 0 ? 0 : 1
         default: 0
         }
     }
@@ -103,7 +105,7 @@ extension MetadataRecord {
         case .topic(let record): record.encode(into: &writer)
         case .partition(let record): record.encode(into: &writer)
         case .topicRemoval(let record): writer.write(record.topicId)
-        case .leaderEpochRise(let record): writer.write(record.brokerId.rawValue)
+        case .leaderEpochRise(let record): record.encode(into: &writer)
         case .acl(let record): record.encode(into: &writer)
         case .configuration(let record): record.encode(into: &writer)
         case .settingAuthor(let record): record.encode(into: &writer)
@@ -158,7 +160,7 @@ extension MetadataRecord {
         case .topic: .topic(try TopicRecord(from: &cursor))
         case .partition: .partition(try PartitionRecord(version, from: &cursor))
         case .topicRemoval: .topicRemoval(TopicRemovalRecord(topicId: try cursor.uuid()))
-        case .leaderEpochRise: .leaderEpochRise(LeaderEpochRiseRecord(brokerId: NodeID(try cursor.int32())))
+        case .leaderEpochRise: .leaderEpochRise(try LeaderEpochRiseRecord(version, from: &cursor))
         case .acl: .acl(try AclRecord(from: &cursor))
         case .configuration: .configuration(try ConfigurationRecord(from: &cursor))
         case .settingAuthor: .settingAuthor(try SettingAuthorRecord(from: &cursor))
@@ -303,11 +305,12 @@ extension PartitionRecord {
         writer.write(state.leader.rawValue)
         writer.write(state.leaderEpoch.rawValue)
         writer.write(state.partitionEpoch)
-        guard !state.hasOnlyFirstFields else { return }
+        guard state.recordVersion > 0 else { return }
         writer.writeBrokers(state.eligibleLeaderReplicas)
         writer.write(state.lastKnownLeader.rawValue)
         writer.writeBrokers(state.addingReplicas)
         writer.writeBrokers(state.removingReplicas)
+        state.election?.encode(into: &writer)
     }
 
     fileprivate init(_ version: UInt8, from cursor: inout ByteCursor) throws(DecodeError) {
@@ -324,6 +327,35 @@ extension PartitionRecord {
         state.lastKnownLeader = NodeID(try cursor.int32())
         state.addingReplicas = try cursor.brokers()
         state.removingReplicas = try cursor.brokers()
+        if version > 1 { state.election = try ElectionResult(from: &cursor) }
+    }
+}
+
+extension ElectionResult {
+    fileprivate func encode(into writer: inout ByteWriter) {
+        writer.write(kind.rawValue)
+        writer.write(leaderEpoch.rawValue)
+        writer.write(startOffset)
+        writer.writeBrokers(doubtedReplicas)
+    }
+
+    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+        guard let kind = Kind(rawValue: try cursor.uint8()) else { throw .unsupportedVersion }
+        self.init(
+            kind: kind, leaderEpoch: LeaderEpoch(try cursor.int32()), startOffset: try cursor.int64(),
+            doubtedReplicas: try cursor.brokers())
+    }
+}
+
+extension LeaderEpochRiseRecord {
+    fileprivate func encode(into writer: inout ByteWriter) {
+        writer.write(brokerId.rawValue)
+        if lowestEpoch != 0 { writer.write(lowestEpoch.rawValue) }
+    }
+
+    fileprivate init(_ version: UInt8, from cursor: inout ByteCursor) throws(DecodeError) {
+        brokerId = NodeID(try cursor.int32())
+        lowestEpoch = version > 0 ? LeaderEpoch(try cursor.int32()) : 0
     }
 }
 

@@ -160,8 +160,13 @@ public struct TopicRemovalRecord: Sendable, Equatable {
 /// Raises the leader epoch of every partition that a broker leads. Each start of a broker does that.
 public struct LeaderEpochRiseRecord: Sendable, Equatable {
     public var brokerId: NodeID
+    /// Each epoch rises by one, or to this value if that is higher.
+    public var lowestEpoch: LeaderEpoch
 
-    public init(brokerId: NodeID) { self.brokerId = brokerId }
+    public init(brokerId: NodeID, lowestEpoch: LeaderEpoch = 0) {
+        self.brokerId = brokerId
+        self.lowestEpoch = lowestEpoch
+    }
 }
 
 /// The resource that a setting belongs to. The kinds have Kafka's numbers.

@@ -22,6 +22,8 @@ public struct PartitionState: Sendable, Equatable {
     public var addingReplicas: [NodeID] = []
     /// The replicas that the reassignment under way removes when it is complete.
     public var removingReplicas: [NodeID] = []
+    /// Set from an election that has compared logs until all replicas are in sync.
+    public var election: ElectionResult?
 
     public init(
         replicas: [NodeID], directories: [UUID], inSyncReplicas: [NodeID], leader: NodeID, leaderEpoch: LeaderEpoch = 0,
@@ -53,6 +55,7 @@ extension PartitionState {
     /// Whether the partition has got a leader that may lack acknowledged records.
     public func isElectedUncleanly(after before: PartitionState) -> Bool {
         guard leader != before.leader, inSyncReplicas == [leader] else { return false }
+        if let electionOfLeader { return electionOfLeader.kind == .unclean }
         // At the end of a move, a new replica gets in sync and takes over from the leader in one step.
         guard before.leader == .none || replicas.contains(before.leader) else { return false }
         let complete = before.inSyncReplicas + before.eligibleLeaderReplicas

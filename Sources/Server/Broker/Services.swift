@@ -15,6 +15,7 @@ import MartletTransactionService
 /// mirrors write to groups and to the registry. They are stopped in the reverse order.
 let brokerServices: [any ShardService.Type] = [
     ControllerService.self,
+    ElectionService.self,
     GroupCoordinatorService.self,
     LagHistoryService.self,
     ShareGroupService.self,

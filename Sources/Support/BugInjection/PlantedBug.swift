@@ -78,6 +78,8 @@ public enum PlantedBug: CaseIterable, Sendable {
     case offsetCountedBeforeComparison
     case emptiedDirectoryKept
     case uncleanElection
+    case electedWithoutComparison
+    case shorterLogElected
     case returningReplicaKeepsLog
     case followerAppendsAfterRevert
     // Moves, and the balancer

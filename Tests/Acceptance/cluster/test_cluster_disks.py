@@ -78,12 +78,6 @@ def test_brokers_with_new_disks_do_not_erase_the_last_copy(cluster):
         shutil.rmtree(broker.data)
         broker.settings["martlet.log.dirs.accept.lost"] = "true"
         broker.start()
-    assert (
-        AdminClient({"bootstrap.servers": replaced[0].address}).list_topics("t").topics["t"].partitions[0].leader == -1
-    )
-    assert [broker.stop() for broker in replaced] == [0, 0]
-    cluster.call("config", "set", "--topic", "t", "unclean.leader.election.enable=true")
-    cluster.start(replaced)
     cluster.heal()
     expect(cluster, range(1_000))
 
@@ -102,10 +96,8 @@ def test_a_copy_of_a_running_brokers_directory_destroys_nothing(cluster, tmp_pat
     shutil.rmtree(first.data)
     shutil.move(tmp_path / "backup", first.data)
     start_all(cluster)
-    for follower in cluster.brokers[1:]:
-        assert "the leader lacks committed records" in follower.log_text()
-        [aside] = follower.data.glob("t-0/*.cut")
-        assert (follower.data / SEGMENT).read_bytes() + aside.read_bytes() == everything
+    for broker in cluster.brokers:
+        assert (broker.data / SEGMENT).read_bytes() == everything
 
 
 def test_deleted_records_do_not_come_back_with_another_leader(cluster):

@@ -80,8 +80,19 @@ package final class ClusterExamination {
             self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums, moving: moving)
             self.client.admin.topics.awaitedBrokers(of: cluster.offlineTopics) { awaited in
                 self.facts.partitions.awaited = awaited
-                self.queryQueues()
+                self.queryElections()
             }
+        }
+    }
+
+    private func queryElections() {
+        client.send(DescribeElectionsRequest(), to: .any, refusal: \.errorCode.retriedByAdministration) { result in
+            self.facts.electionDoubts = (try? result.get())?.doubts ?? []
+            // These partitions have a running candidate, and get a finding of their own.
+            for doubt in self.facts.electionDoubts {
+                self.facts.partitions.awaited[TopicPartition(topic: doubt.topic, partition: doubt.partitionIndex)] = nil
+            }
+            self.queryQueues()
         }
     }
 

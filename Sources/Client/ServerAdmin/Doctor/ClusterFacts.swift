@@ -100,6 +100,7 @@ package struct ClusterFacts: Sendable {
     var backup: ManageBackupResponse?
     /// nil in the same cases.
     var balancer: DescribeBalancerResponse?
+    var electionDoubts: [DescribeElectionsResponse.ElectionDoubt] = []
     var skew: Skew?
 }
 

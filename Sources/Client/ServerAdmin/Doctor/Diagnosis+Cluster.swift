@@ -50,6 +50,7 @@ extension Diagnosis {
         examineRetentionDefaults(of: cluster.nodes)
         examineAcls(of: cluster)
         examine(cluster.partitions)
+        examineElections(cluster.electionDoubts)
         examineRefusedWrites(on: cluster.nodes)
         for queue in cluster.blockedQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }
         for queue in cluster.stalledQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }

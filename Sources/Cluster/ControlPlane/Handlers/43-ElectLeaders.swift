@@ -8,7 +8,7 @@ import MartletMetadata
 /// ElectLeaders, versions 0 to 2. Version 1 added the type of election, and an error for the whole response; 2 flexible
 /// encoding.
 enum ElectLeadersHandler {
-    static func handle(_ context: RequestContext) throws {
+    static func handle(_ context: RequestContext, service: ElectionService) throws {
         let body = try context.decode(ElectLeadersRequest.self, maximumElements: context.limits.partitions)
         if let denial = context.denial(of: .alter, on: .cluster) {
             var response = ElectLeadersResponse()
@@ -21,6 +21,16 @@ enum ElectLeadersHandler {
             }
             return context.respond(response)
         }
-        context.decide { controller, _ in controller.electLeaders(body) }
+        let respond: (ElectLeadersResponse) -> Void = context.respondLater()
+        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
+        let channel = context.shard.controllerChannel
+        service.collectLogs(of: body.partitionsToCompare(in: context.shard.view.image)) { logs in
+            channel.decide(within: nil) { controller, _, _ in
+                controller.electLeaders(body, logs: logs)
+            } completion: { response, change in
+                audit({ change.auditTexts }, change.isConfirmed)
+                respond(response)
+            }
+        }
     }
 }

@@ -27,6 +27,8 @@ private struct ReplicaCounts {
     var notPreferred = 0
     /// Led partitions whose replicas move to other brokers.
     var reassigning = 0
+    /// Led partitions of which another replica may have further acknowledged records.
+    var inDoubt = 0
 
     init(_ cluster: ClusterReport, nodeID: NodeID) {
         for topic in cluster.image.topics.all {
@@ -44,6 +46,7 @@ private struct ReplicaCounts {
         if state.replicas.contains(nodeID) { replicas += 1 }
         guard state.leader == nodeID else { return }
         leaders += 1
+        if !state.doubtedReplicas.isEmpty { inDoubt += 1 }
         let inSync = state.inSyncReplicas.count
         let needed = min(minimum, state.replicas.count)
         if state.isReassigning { reassigning += 1 }
@@ -137,6 +140,10 @@ extension ClusterReport {
             "kafka_controller_controllerstats_uncleanleaderelections_total", .counter,
             "Elections of leaders that may lack acknowledged records.")
         writer.sample(events.uncleanElections)
+        writer.begin(
+            "martlet_partitions_elected_in_doubt", .gauge,
+            "Led partitions of which a replica that is out of sync may have further acknowledged records.")
+        writer.sample(counts.inDoubt)
         let raft: [(String, String, Int64)] = [
             ("current_leader", "The controller's id.", Int64(controller.rawValue)),
             ("current_epoch", "The controller's epoch.", Int64(image.position.controllerEpoch)),

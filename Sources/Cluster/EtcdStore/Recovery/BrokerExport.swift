@@ -55,40 +55,6 @@ public struct BrokerExport: Sendable, Equatable {
     }
 }
 
-/// Where the log of a replica starts and ends.
-public struct ReplicaLog: Sendable, Equatable {
-    /// The offset of the first record of a leader epoch.
-    public struct EpochStart: Sendable, Equatable {
-        public let epoch: LeaderEpoch
-        public let offset: Int64
-
-        public init(epoch: LeaderEpoch, offset: Int64) {
-            self.epoch = epoch
-            self.offset = offset
-        }
-    }
-
-    public let partition: TopicPartition
-    /// Zero if the directory does not say. A broker takes it for the present topic of that name then.
-    public let topicID: UUID
-    /// The records before this offset are deleted.
-    public let startOffset: Int64
-    /// The offset after the last record.
-    public let endOffset: Int64
-    /// The leader epochs that have records in the log, the oldest first. Empty if the log has no records.
-    public let epochs: [EpochStart]
-
-    public init(partition: TopicPartition, topicID: UUID, startOffset: Int64, endOffset: Int64, epochs: [EpochStart]) {
-        self.partition = partition
-        self.topicID = topicID
-        self.epochs = epochs
-        self.startOffset = startOffset
-        self.endOffset = endOffset
-    }
-
-    var lastEpoch: LeaderEpoch { epochs.last?.epoch ?? .unknown }
-}
-
 extension ReplicaLog {
     fileprivate func encode(into writer: inout ByteWriter) {
         writer.writeSized(partition.topic)
@@ -104,12 +70,11 @@ extension ReplicaLog {
     }
 
     fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
-        partition = TopicPartition(topic: try cursor.sizedText(), partition: try cursor.int32())
-        topicID = try cursor.uuid()
-        startOffset = try cursor.int64()
-        endOffset = try cursor.int64()
-        epochs = try cursor.list { (cursor) throws(DecodeError) in
-            EpochStart(epoch: LeaderEpoch(try cursor.int32()), offset: try cursor.int64())
-        }
+        self.init(
+            partition: TopicPartition(topic: try cursor.sizedText(), partition: try cursor.int32()),
+            topicID: try cursor.uuid(), startOffset: try cursor.int64(), endOffset: try cursor.int64(),
+            epochs: try cursor.list { (cursor) throws(DecodeError) in
+                EpochStart(epoch: LeaderEpoch(try cursor.int32()), offset: try cursor.int64())
+            })
     }
 }

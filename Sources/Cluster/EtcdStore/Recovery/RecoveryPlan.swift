@@ -138,6 +138,11 @@ public struct RecoveryPlan: Sendable {
             electedOutOfSync.append(id)
         }
         record.state.awaitLeader(among: winners, hasEligibleReplicas: image.hasEligibleReplicas)
+        if image.formatLevel.comparesLogs {
+            let doubted = before.state.replicas.filter { found[$0] == nil || foreign.contains($0) }
+            record.state.election = ElectionResult(
+                kind: .offline, leaderEpoch: .unknown, doubtedReplicas: doubted.filter { !winners.contains($0) })
+        }
         for other in comparison.rows.compactMap({ state(in: $0.copy) }) {
             record.state.leaderEpoch = max(record.state.leaderEpoch, other.leaderEpoch)
             record.state.partitionEpoch = max(record.state.partitionEpoch, other.partitionEpoch)

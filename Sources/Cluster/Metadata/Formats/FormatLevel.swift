@@ -10,6 +10,8 @@
 /// | | A broker's protections and whether it has a bucket, in version 2 of its registration. |
 /// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |
 /// | | A version byte in the cursors and event ids of the HTTP API. |
+/// | 2 | The result of an election that has compared logs, in version 2 of a partition's record. |
+/// | | The lowest leader epoch of a single broker's start, in version 1 of `LeaderEpochRiseRecord`. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -34,6 +36,12 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether the cursors and event ids of the HTTP API begin with a version.
     public var hasVersionedCursors: Bool { self >= .one }
+
+    /// Whether an election compares the replicas' logs if no in-sync replica is left.
+    public var comparesLogs: Bool { self >= .two }
+
+    /// Whether a start of a single broker takes its leader epochs from the clock.
+    public var hasClockLeaderEpochs: Bool { self >= .two }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

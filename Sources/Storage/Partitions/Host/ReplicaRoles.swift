@@ -39,10 +39,17 @@ public final class ReplicaRoles {
             isBeingAdded: route.state.addingReplicas.contains(resources.environment.nodeID))
         var assignment = resources.members.assignment(route.state)
         let isServing = hosted.replica.isLeader && hosted.replica.leaderEpoch == assignment.leaderEpoch
+        if assignment.role == .leader, !isServing, let result = route.state.electionOfLeader {
+            hosted.election.prepareToLead(after: result)
+        }
+        if hosted.status.isDroppingDamagedEnd { assignment.role = .none }
         hosted.status.isRecovering = assignment.role == .leader && !isServing && hosted.recovery.isDue
         if hosted.status.isRecovering { assignment.role = .none }
         recovering[hosted.key] = hosted.status.isRecovering ? hosted : nil
         let change = hosted.apply(assignment)
+        if assignment.role != .none, assignment.inSyncReplicas.contains(hosted.replica.node) {
+            hosted.status.hasBeenInSync = true
+        }
         watchFollowers(of: hosted)
         switch change {
         case .none: break

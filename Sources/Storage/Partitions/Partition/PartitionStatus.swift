@@ -12,6 +12,10 @@ struct PartitionStatus {
     var mirrorFence: MirrorWriteFence?
     /// Whether the log is being emptied because it may have missed deletions. It follows no leader meanwhile.
     var isBeingEmptied = false
+    /// Whether the replica has been in sync under a leader since its log was opened.
+    var hasBeenInSync = false
+    /// Whether an elected leader is truncating a damaged end. It has no role meanwhile.
+    var isDroppingDamagedEnd = false
     /// Whether the broker is elected, but has to recover from the bucket before it leads.
     var isRecovering = false
     /// Whether that recovery is truncating the log.

@@ -96,17 +96,33 @@ final class PartitionTruncation {
     }
 
     private func truncate(at cut: LogCut) {
+        let kept = offsetsToKeep(removingFrom: cut.end)
         var truncation = log.beginTruncation(at: cut, now: resources.loop.wallTime)
-        if cut.end < hosted.replica.highWatermark {
-            truncation.keepsCutRecords = true
-            resources.log.error(
-                "the leader lacks committed records, after an unclean election or with a directory from a backup: this replica keeps them in files named .cut",
-                metadata: [
-                    "directory": "\(log.directory)", "first": .init(cut.end),
-                    "end": .init(hosted.replica.highWatermark),
-                ])
-        }
+        truncation.keepsCutRecords = kept != nil || hosted.status.isDroppingDamagedEnd
+        if let kept { report(kept) }
         prepare(truncation)
+    }
+
+    /// The offsets from `offset` on that may be committed; nil if there are none. A follower's high watermark lags, so after a
+    /// doubtful election all of them may be.
+    private func offsetsToKeep(removingFrom offset: Int64) -> Range<Int64>? {
+        let first = max(offset, log.localStartOffset)
+        let end = hosted.election.isDoubted ? log.logEndOffset : hosted.replica.highWatermark
+        return first < end && !hosted.status.isBeingEmptied ? first..<end : nil
+    }
+
+    private func report(_ kept: Range<Int64>) {
+        let metadata: LogMetadata = [
+            "directory": "\(log.directory)", "first": .init(kept.lowerBound), "end": .init(kept.upperBound),
+        ]
+        guard kept.lowerBound < hosted.replica.highWatermark else {
+            return resources.log.warning(
+                "the leader lacks records that may have been committed: this replica keeps them in files named .cut",
+                metadata: metadata)
+        }
+        resources.log.error(
+            "the leader lacks committed records, after an unclean election or with a directory from a backup: this replica keeps them in files named .cut",
+            metadata: metadata)
     }
 
     private func restart(at offset: Int64) {
@@ -126,7 +142,11 @@ final class PartitionTruncation {
     }
 
     private func restart(at offset: Int64, after summary: LogSummary?) {
-        let truncation = log.beginRestart(at: offset, after: summary, now: resources.loop.wallTime)
+        // The records before the offset are deleted, or the bucket has them.
+        let kept = offsetsToKeep(removingFrom: offset)
+        var truncation = log.beginRestart(at: offset, after: summary, now: resources.loop.wallTime)
+        truncation.keepsCutRecords = kept != nil
+        if let kept { report(kept) }
         hosted.beginning = LogBeginning(of: log)
         prepare(truncation)
     }

@@ -105,6 +105,7 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case describeBalancer = 1008
     case describeLag = 1009
     case describeClientTelemetry = 1010
+    case describeElections = 1011
 }
 
 extension ApiVersionTable {
@@ -211,5 +212,6 @@ extension ApiVersionTable {
         Row(.describeBalancer, "DescribeBalancer", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.describeLag, "DescribeLag", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.describeClientTelemetry, "DescribeClientTelemetry", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.describeElections, "DescribeElections", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

@@ -37,6 +37,8 @@ package let allMessages: [any KafkaMessage.Type] = [
     DescribeLagResponse.self,
     DescribeClientTelemetryRequest.self,
     DescribeClientTelemetryResponse.self,
+    DescribeElectionsRequest.self,
+    DescribeElectionsResponse.self,
     JoinGroupRequest.self,
     JoinGroupResponse.self,
     HeartbeatRequest.self,

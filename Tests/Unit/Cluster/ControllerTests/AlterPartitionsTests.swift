@@ -129,6 +129,7 @@ import Testing
         #expect(try cluster.reassign("t", to: nil) == .invalidReplicaAssignment)
         _ = try cluster.configure(.topic("t"), "unclean.leader.election.enable", "true")
         #expect(try cluster.reassign("t", to: nil) == ErrorCode.none)
+        try cluster.finishElections()
         #expect(cluster.summary("t") == "leader 2 in sync 2")
     }
 

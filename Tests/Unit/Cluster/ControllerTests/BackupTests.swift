@@ -47,6 +47,7 @@ import Testing
     private mutating func electUncleanly() throws {
         _ = try cluster.alterInSync("orders", to: [1])
         try cluster.fence([1])
+        try cluster.finishElections()
         #expect(cluster.image.topics[partition]?.leader == 2)
     }
 

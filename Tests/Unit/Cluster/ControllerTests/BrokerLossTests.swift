@@ -91,8 +91,10 @@ import Testing
             ]),
     ]
 
-    @Test(arguments: stories) func theLeaderIsAReplicaThatHasEverything(_ story: Story) throws {
+    @Test(arguments: stories, [FormatLevel.one, .two])
+    func theLeaderIsAReplicaThatHasEverything(_ story: Story, level: FormatLevel) throws {
         var cluster = try TestCluster.shared(brokers: 3, settings: [("min.insync.replicas", story.minimum)])
+        try cluster.take([.formatLevel(level)])
         _ = try cluster.create([topic("t", partitions: -1, replicas: -1, assignments: [(0, story.replicas)])])
         for (index, (step, expected)) in story.steps.enumerated() {
             switch step {
@@ -104,6 +106,7 @@ import Testing
             case .configure(let key, let value):
                 #expect(try cluster.configure(.topic("t"), key, value) == ErrorCode.none)
             }
+            try cluster.finishElections()
             #expect(cluster.summary("t") == expected, "after step \(index + 1)")
         }
     }
@@ -121,6 +124,7 @@ import Testing
         _ = try cluster.start(1)
         #expect(epochs() == [1, 2])
         try cluster.unfence(1)
+        try cluster.finishElections()
         #expect(epochs() == [2, 3])
     }
 
@@ -150,7 +154,9 @@ import Testing
         try cluster.take(cluster.controller.updateFeatures(request, version: 1).records)
         #expect(cluster.summary("t") == "leader -1 in sync 1,2")
         try cluster.unfence(2)
-        #expect(cluster.summary("t") == "leader 2 in sync 1,2")
+        #expect(cluster.summary("t") == "leader -1 in sync 1,2")
+        try cluster.finishElections()
+        #expect(cluster.summary("t") == "leader 2 in sync 2")
         #expect(try cluster.alterInSync("t", to: [2]) != .refused(.ineligibleReplica))
         try cluster.fence([2])
         #expect(cluster.summary("t") == "leader -1 in sync 2")

@@ -21,6 +21,7 @@ import Testing
             for step in 0..<300 {
                 let before = model.cluster.image
                 let action = try model.act()
+                try model.finishElections()
                 let problems = model.check(since: before)
                 guard problems.isEmpty else {
                     Issue.record("MARTLET_SEED=\(run) step \(step), \(action): \(problems.joined(separator: "; "))")
@@ -100,6 +101,12 @@ private struct ClusterModel {
         default:
             write()
             return "write"
+        }
+    }
+
+    mutating func finishElections() throws {
+        try cluster.finishElections { [data] key, broker in
+            TestLog(end: Int64(data[Key(topic: key.topicID, partition: Int(key.partition))]?.held[broker] ?? 0))
         }
     }
 

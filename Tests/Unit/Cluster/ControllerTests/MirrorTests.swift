@@ -102,6 +102,7 @@ struct MirrorChangeTests {
         #expect(cluster.summary("t") == "leader -1 eligible 2")
         try cluster.run(MirrorCommand(.alter, "m", settings: ["topic.unclean.leader.election.enable": "true"]))
         try cluster.align([source("t", replicas: 2)])
+        try cluster.elect(with: cluster.collectLogs { _, _ in TestLog() })
         #expect(cluster.summary("t") == "leader 1 in sync 1")
     }
 

@@ -192,7 +192,9 @@ import Testing
 
     /// Its log directory notes each start, so that the next one knows that the directory was not emptied.
     @Test func brokersWithFullDisksStartAndLead() throws {
-        let cluster = try SimulatedCluster(seed: 11, brokers: 2) { _ in ["min.insync.replicas": "2"] }
+        let cluster = try SimulatedCluster(seed: 11, brokers: 2) { _ in
+            ["min.insync.replicas": "2", "martlet.election.wait.ms": "0"]
+        }
         let client = try ClusterClient(of: cluster)
         try client.createTopic(on: [1, 2])
         #expect(try client.produce(to: 1) == .none)

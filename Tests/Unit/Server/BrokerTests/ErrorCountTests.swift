@@ -219,6 +219,7 @@ import Testing
         try asker.call(ManageBackupRequest.self)
         try asker.call(BackupRoundRequest.self)
         try asker.call(DescribeLoadRequest.self)
+        try asker.call(DescribeElectionsRequest.self)
         try asker.call(DescribeBalancerRequest.self)
         try asker.call(DescribeLagRequest.self)
         try asker.call(ForwardSchemaRequest.self) {

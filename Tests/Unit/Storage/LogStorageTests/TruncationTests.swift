@@ -90,6 +90,17 @@ import Testing
         #expect(harness.events.allSatisfy { $0.level == .info })
     }
 
+    @Test func anInterruptedRestartStillKeepsItsRecords() throws {
+        try fill()
+        let segmentCount = harness.log.segmentCount
+        var restart = harness.log.beginRestart(at: 0, now: harness.now)
+        restart.keepsCutRecords = true
+        try restart.prepare()
+        try harness.reopen(cleanly: false, recoveryPoint: 0)
+        #expect(harness.log.logEndOffset == 0)
+        #expect(try harness.fileSystem.list(harness.directory).count { $0.hasSuffix(".cut") } == segmentCount)
+    }
+
     /// The marker alone changes nothing until the checkpoint has the new offset.
     @Test func anInterruptedRestartIsCompletedIfTheCheckpointKnowsIt() throws {
         try fill()

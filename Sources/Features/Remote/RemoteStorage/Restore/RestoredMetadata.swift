@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletConfiguration
 import MartletController
 import MartletMetadata
@@ -113,9 +114,11 @@ struct RestoredMetadata {
             let count = min(max(replicas.count, 1), brokers.count)
             replicas = (0..<count).map { brokers[(turn + $0) % brokers.count] }
         }
+        // A single broker may have restarted after the point, and taken its epochs from the clock.
+        let clockEpoch = original.isShared ? 0 : LeaderEpoch.lowest(at: WallTime(timestamp: store.creationTime))
         var restored = PartitionState(
             replicas: replicas, directories: replicas.map { _ in .zero }, inSyncReplicas: [], leader: .none,
-            leaderEpoch: LeaderEpoch(state.leaderEpoch.rawValue &+ Self.skippedEpochs),
+            leaderEpoch: max(LeaderEpoch(state.leaderEpoch.rawValue &+ Self.skippedEpochs), clockEpoch),
             partitionEpoch: state.partitionEpoch &+ Self.skippedEpochs)
         restored.lastKnownLeader = replicas[0]
         return restored

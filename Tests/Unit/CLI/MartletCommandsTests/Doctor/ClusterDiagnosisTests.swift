@@ -120,6 +120,8 @@ struct ClusterDiagnosisTests {
                 for index in facts.nodes.indices { facts.nodes[index].features.append(format) }
             }
         ),
+        ("warning elections.waiting", { $0.electionDoubts = [.init(topic: "t", hasLeader: false, brokers: [2])] }),
+        ("warning elections.doubt", { $0.electionDoubts = [.init(topic: "t", hasLeader: true, brokers: [2])] }),
         ("error partitions.offline", { $0.partitions.withoutLeader = ["t-0"] }),
         ("error partitions.minimum", { $0.partitions.belowMinimum = ["t-0"] }),
         ("warning partitions.behind", { $0.partitions.behind = ["t-0"] }),

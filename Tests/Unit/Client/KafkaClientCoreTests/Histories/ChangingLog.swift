@@ -43,7 +43,8 @@ final class ChangingLog {
         case .twoUncleanElections:
             lead(inEpoch: 1, keeping: 2, appending: "wxy")
             lead(inEpoch: 3, keeping: 5, appending: "z")
-        case .restore: lead(inEpoch: 2, keeping: 2, appending: "wxyz")
+        case .restore: lead(inEpoch: 65_000_000, keeping: 2, appending: "wxyz")
+        case .reusedEpoch: lead(inEpoch: 2, keeping: 2, appending: "wxyz")
         case .recreatedTopic:
             test.broker.logs[partition] = FakeBroker.Log(id: UUID(high: 8, low: 8))
             lead(inEpoch: 1, keeping: 0, appending: "uv")

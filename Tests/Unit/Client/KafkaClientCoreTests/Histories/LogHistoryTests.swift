@@ -8,8 +8,10 @@ enum LogHistory: CaseIterable {
     case truncation
     /// Epoch 2 began with an unclean election. Now the leader of epoch 1 is back, with records that only it had.
     case twoUncleanElections
-    /// A single broker is restored from a backup of epoch 1, and uses epoch 2 again.
+    /// A single broker is restored from a backup of epoch 1, and takes its next epoch from the clock.
     case restore
+    /// The same with a wrong clock: the broker uses epoch 2 again.
+    case reusedEpoch
     /// Another topic has got the name, and has the same epochs at the same offsets.
     case recreatedTopic
     /// After a clean election, compaction removes all records of epoch 2. Nothing is lost.
@@ -38,17 +40,17 @@ enum PositionReader: CaseIterable {
 struct LogHistoryTests {
     // swift-format-ignore
     private static let outcomes: [PositionReader: [ReaderOutcome]] = [
-        //                 truncation  two unclean  restore   re-created  compaction  clean
-        //                             elections              topic                   election
-        .runningConsumer: [.exact,     .repeats,    .repeats, .exact,     .exact,     .exact],
-        .storedPosition:  [.exact,     .skips,      .skips,   .exact,     .exact,     .exact],
-        .resetGroup:      [.exact,     .skips,      .skips,   .exact,     .exact,     .exact],
-        .httpCursor:      [.fails,     .skips,      .skips,   .fails,     .exact,     .exact],
-        .export:          [.fails,     .skips,      .skips,   .fails,     .exact,     .exact],
-        .shareGroup:      [.exact,     .exact,      .skips,   .exact,     .exact,     .exact],
-        .redrive:         [.exact,     .exact,      .exact,   .exact,     .exact,     .exact],
-        .streamsStore:    [.repeats,   .repeats,    .repeats, .exact,     .repeats,   .exact],
-        .mirror:          [.fails,     .fails,      .fails,   .fails,     .exact,     .exact],
+        //                 truncation  two unclean  restore   reused    re-created  compaction  clean
+        //                             elections              epoch     topic                   election
+        .runningConsumer: [.exact,     .repeats,    .exact,   .repeats, .exact,     .exact,     .exact],
+        .storedPosition:  [.exact,     .skips,      .exact,   .skips,   .exact,     .exact,     .exact],
+        .resetGroup:      [.exact,     .skips,      .exact,   .skips,   .exact,     .exact,     .exact],
+        .httpCursor:      [.fails,     .skips,      .fails,   .skips,   .fails,     .exact,     .exact],
+        .export:          [.fails,     .skips,      .fails,   .skips,   .fails,     .exact,     .exact],
+        .shareGroup:      [.exact,     .exact,      .exact,   .skips,   .exact,     .exact,     .exact],
+        .redrive:         [.exact,     .exact,      .exact,   .exact,   .exact,     .exact,     .exact],
+        .streamsStore:    [.repeats,   .repeats,    .repeats, .repeats, .exact,     .repeats,   .exact],
+        .mirror:          [.fails,     .fails,      .fails,   .fails,   .fails,     .exact,     .exact],
     ]
 
     @Test(arguments: PositionReader.allCases, LogHistory.allCases)

@@ -1,0 +1,22 @@
+import MartletBytes
+import MartletClocks
+
+extension LeaderEpoch {
+    /// The beginning of 2026.
+    private static let clockOriginMs: Int64 = 1_767_225_600_000
+    private static let clockStepMs: Int64 = 500
+    /// The clock reaches this in 2057. It leaves 147 million epochs for elections.
+    private static let highestFromClock: Int64 = 2_000_000_000
+
+    /// The lowest epoch for a single broker that starts at this time; 0 if the time is before 2026 or after 2057.
+    ///
+    /// Such a broker has its metadata beside its logs, so only the clock tells it which epochs it may have used:
+    ///
+    /// 1. The directory is archived in epoch 0. In epoch 1 a consumer reads up to offset 60.
+    /// 2. The archive is restored, and the log ends at 10. If the broker only counted, it would use epoch 1 again.
+    /// 3. The log grows past 60. The consumer's epoch and offset fit it, so the consumer skips 50 records.
+    public static func lowest(at time: WallTime) -> LeaderEpoch {
+        let steps = time.ageMs(of: clockOriginMs) / clockStepMs
+        return steps <= highestFromClock ? LeaderEpoch(Int32(steps)) : 0
+    }
+}

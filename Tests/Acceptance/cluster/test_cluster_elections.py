@@ -1,0 +1,115 @@
+"""All brokers of a cluster have stopped, and the election compares their logs."""
+
+import shutil
+import signal
+
+import pytest
+from confluent_kafka import ElectionType, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient
+
+from testkit.cli import run
+from testkit.clusters import Cluster
+from testkit.replicated_topic import create, expect, write
+from testkit.waiting import wait_until
+
+pytestmark = pytest.mark.martlet
+SEGMENT = "t-0/00000000000000000000.log"
+
+
+@pytest.fixture
+def cluster(tmp_path, request):
+    """Its elections wait without a limit, and only the last broker that stops stays eligible."""
+    settings = {"martlet.election.wait.ms": -1, "min.insync.replicas": 1, "martlet.shards": 3}
+    with Cluster(tmp_path, settings) as cluster:
+        request.node.brokers = cluster.brokers
+        create(cluster)
+        write(cluster, range(100))
+        yield cluster
+
+
+def stop_and_set_back(cluster, undone):
+    """Stops the first broker last, and gives it the directory that it had before `undone` was called."""
+    first = cluster.brokers[0]
+    first.process.send_signal(signal.SIGSTOP)
+    shutil.copytree(first.data, cluster.directory / "snapshot", ignore=shutil.ignore_patterns("*.tmp"))
+    first.process.send_signal(signal.SIGCONT)
+    cluster.heal()
+    undone()
+    assert [broker.stop() for broker in reversed(cluster.brokers)] == [0, 0, 0]
+    shutil.rmtree(first.data)
+    shutil.move(cluster.directory / "snapshot", first.data)
+
+
+def test_a_disk_that_was_set_back_waits_for_the_others(cluster):
+    first, *others = cluster.brokers
+    stop_and_set_back(cluster, lambda: write(cluster, range(100, 200)))
+    first.start()
+    wait_until(lambda: "elections wait for further replicas" in first.log_text())
+    assert "absent replicas: t-0 (broker 2 and 3)" in run(first, "doctor").stdout
+    cluster.start(others)
+    cluster.heal()
+    expect(cluster, range(200))
+
+
+@pytest.mark.nightly
+def test_deleted_records_do_not_come_back(cluster):
+    def delete():
+        admin = AdminClient({"bootstrap.servers": cluster.address})
+        [deletion] = admin.delete_records([TopicPartition("t", 0, 98)]).values()
+        deletion.result()
+
+    stop_and_set_back(cluster, delete)
+    cluster.start(cluster.brokers)
+    cluster.heal()
+    read = cluster.call("consume", "t", "--from", "beginning", "--until-end", "--format", "{offset}")
+    assert read.split() == ["98", "99"]
+
+
+@pytest.mark.nightly
+def test_after_the_wait_the_doubt_is_reported_and_followers_keep_their_records(cluster):
+    first, *others = cluster.brokers
+    stop_and_set_back(cluster, lambda: write(cluster, range(100, 200)))
+    everything = (others[0].data / SEGMENT).read_bytes()
+    first.settings["martlet.election.wait.ms"] = 100
+    first.start()
+    wait_until(lambda: "whose logs no other replica confirms" in first.log_text())
+    wait_until(lambda: "some replicas: t-0 (broker 2 and 3)" in run(first, "doctor").stdout)
+    cluster.start(others)
+    cluster.heal()
+    for follower in others:
+        [aside] = follower.data.glob("t-0/*.cut")
+        assert (follower.data / SEGMENT).read_bytes() + aside.read_bytes() == everything
+    wait_until(lambda: "some replicas" not in run(first, "doctor").stdout)
+
+
+@pytest.mark.nightly
+def test_an_unclean_election_takes_the_longest_log(cluster):
+    first, second, third = cluster.brokers
+    assert second.stop() == 0
+    write(cluster, range(100, 200))
+    assert [third.stop(), first.stop()] == [0, 0]
+    third.start()
+    second.start()
+    admin = AdminClient({"bootstrap.servers": second.address})
+    assert list(admin.elect_leaders(ElectionType.UNCLEAN, [TopicPartition("t", 0)]).result().values()) == [None]
+    expect(third, range(200))
+
+
+@pytest.mark.nightly
+def test_followers_do_not_wait_for_damaged_records_that_were_never_committed(cluster):
+    first, *others = cluster.brokers
+    cluster.call("config", "set", "--topic", "t", "min.insync.replicas=2")
+    assert [broker.stop() for broker in others] == [0, 0]
+    producer = Producer({"bootstrap.servers": first.address, "acks": 1})
+    producer.produce("t", b"uncommitted")
+    assert producer.flush(60) == 0
+    assert first.stop() == 0
+    segment = first.data / SEGMENT
+    segment.write_bytes(segment.read_bytes()[:-5])
+    first.settings["martlet.election.wait.ms"] = 0
+    first.start()
+    wait_until(lambda: "truncates damaged records at its end" in first.log_text())
+    cluster.start(others)
+    cluster.heal()
+    write(cluster, range(100, 200))
+    expect(cluster, range(200))

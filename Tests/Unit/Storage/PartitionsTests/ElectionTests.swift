@@ -1,0 +1,77 @@
+import MartletBytes
+import MartletFiles
+import MartletLogStorage
+import MartletMetadata
+import MartletReplication
+import MartletRuntime
+import Testing
+
+@testable import MartletPartitions
+
+/// What a replica with 30 records does with the result of an election.
+@Suite struct PartitionElectionTests {
+    private let host: HostThread
+
+    init() throws {
+        host = try HostThread()
+        try append(30)
+    }
+
+    private func append(_ count: Int) throws {
+        let isFilled: Bool = try host.wait { hosted, reply in reply(HostThread.fill(hosted.log, batches: count)) }
+        #expect(isFilled)
+    }
+
+    private func elect(_ leader: NodeID, startOffset: Int64 = 0, doubted: [NodeID] = []) throws {
+        var state = PartitionState(
+            replicas: [2, 1], directories: [.zero, .zero], inSyncReplicas: [leader], leader: leader, leaderEpoch: 2)
+        state.election = ElectionResult(
+            kind: .clean, leaderEpoch: 2, startOffset: startOffset, doubtedReplicas: doubted)
+        let registration = BrokerRegistrationRecord(
+            brokerId: 1, brokerEpoch: 2, incarnationId: UUID(high: 4, low: 4), endpoints: [], rack: nil, features: [],
+            logDirectories: [], isFenced: false)
+        let records: [MetadataRecord] = [
+            .brokerRegistration(registration),
+            .partition(PartitionRecord(topicId: HostThread.topicID, partition: 0, state: state)),
+        ]
+        var delta = ClusterDelta(
+            base: try ClusterDelta(base: .empty, snapshot: HostThread.metadata(replicas: [2, 1])).image)
+        try delta.replay(MetadataBatch(firstOffset: 2, controllerEpoch: 0, time: 0, records: records))
+        host.run { [delta] in $0.apply(delta) {} }
+    }
+
+    private func truncate(to offset: Int64) throws {
+        let isCut: Bool = try host.wait { hosted, reply in hosted.follower.truncate(to: offset, completion: reply) }
+        #expect(isCut)
+    }
+
+    private func cutFileCount() throws -> Int {
+        try RealFileSystem().list("\(host.path)/t-0").count { $0.hasSuffix(".cut") }
+    }
+
+    @Test func theLeaderDeletesWhatAnotherReplicaHadDeleted() throws {
+        try elect(1, startOffset: 12)
+        let start: Int64? = try host.wait { hosted, reply in
+            reply(hosted.replica.isLeader ? hosted.log.logStartOffset : nil)
+        }
+        #expect(start == 12)
+    }
+
+    @Test(arguments: [false, true]) func onlyADoubtedFollowerKeepsRecordsAboveItsHighWatermark(isDoubted: Bool) throws {
+        try elect(2, doubted: isDoubted ? [1] : [])
+        try truncate(to: 12)
+        try append(3)
+        try truncate(to: 12)
+        #expect(try cutFileCount() == (isDoubted ? 2 : 0))
+    }
+
+    @Test(arguments: [5, 40] as [Int64]) func aRestartKeepsCommittedRecordsUnlessTheyAreDeleted(offset: Int64) throws {
+        try elect(2)
+        let isRestarted: Bool = try host.wait { hosted, reply in
+            hosted.follower.leaderAdvanced(highWatermark: 30, logStartOffset: 10)
+            hosted.follower.restart(at: offset, completion: reply)
+        }
+        #expect(isRestarted)
+        #expect(try cutFileCount() == (offset == 5 ? 1 : 0))
+    }
+}
