@@ -111,6 +111,7 @@ extension PlantedBug {
             .emptiedDirectoryKept, .uncleanElection, .moveEndsBeforeReplicasAreInSync:
             [.cluster]
         case .followersNotScrubbed: [.cluster]
+        case .electedWithoutComparison, .shorterLogElected: [.cluster]
         case .joinedAtHighWatermark, .joiningReplicasCounted: [.joiningReplicas]
         case .offsetCountedBeforeComparison: [.divergingReplicas]
         case .recordsTakenBackInEpoch: [.fullLeaders]

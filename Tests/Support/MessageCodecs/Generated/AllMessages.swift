@@ -37,6 +37,8 @@ package let allMessages: [any KafkaMessage.Type] = [
     DescribeLagResponse.self,
     DescribeClientTelemetryRequest.self,
     DescribeClientTelemetryResponse.self,
+    DescribeElectionsRequest.self,
+    DescribeElectionsResponse.self,
     ManageScrubberRequest.self,
     ManageScrubberResponse.self,
     CompareReplicasRequest.self,
