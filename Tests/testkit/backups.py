@@ -98,7 +98,7 @@ def produce(servers, topic, values, partition=0, key=lambda value: None):
     assert not any(errors)
 
 
-def consumer(servers, group="reader"):
+def consumer(servers, group="reader", **settings):
     return Consumer(
         {
             "bootstrap.servers": servers.address,
@@ -110,6 +110,7 @@ def consumer(servers, group="reader"):
             "fetch.wait.max.ms": 20,
             "log_level": 2,
         }
+        | settings
     )
 
 
