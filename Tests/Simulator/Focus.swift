@@ -9,7 +9,8 @@ struct Focus<Operation: Sendable>: Sendable {
     /// The number of brokers in each cluster; nil leaves it to the seed. Only a `CombinedModelRun` can have a second cluster,
     /// which then does nothing but mirror the first.
     var clusterSizes: [Int]?
-    /// `BrokerModelRun` and `ClusterModelRun` ignore these, because they have their own clients.
+    /// `BrokerModelRun` and `ClusterModelRun` ignore these, because they have their own clients. A `DamageModelRun`
+    /// always has writers, and with the default it leaves `backup` and `tiering` to the seed.
     var workloads: Set<Workload> = [.writers]
     /// These replace the brokers' settings of the same names.
     var settings: [String: String] = [:]
@@ -82,4 +83,37 @@ extension Focus<BackupModelRun.Operation> {
     /// A share group falls behind the records that are on the disks.
     static let tieredQueues = Self(
         operations: [.kill], clusterSizes: [1], workloads: [.queue, .tiering], settings: BackupWorkload.shortRounds)
+}
+
+extension Focus<DamageScenario> {
+    /// Everything but the damage. A failure here is not caused by a bad copy.
+    static let undamaged = Self(operations: [DamageScenario(endings: DamageScenario.Ending.allCases)])
+    static let lostFirstSegments = Self(
+        operations: [DamageScenario(target: .firstSegment, kinds: [.removed])], workloads: [])
+    /// A replica whose leader epochs are out of date is the first candidate to lead.
+    static let outdatedEpochs = Self(
+        operations: [
+            DamageScenario(target: .files(suffix: "leader-epoch-checkpoint"), kinds: [.setBack], endings: [.lastLeader])
+        ], workloads: [])
+    /// A replica loses tombstones and markers that the others have already removed.
+    static let unevenCompactions = Self(
+        operations: [
+            DamageScenario(
+                target: .files(folder: ".state-", suffix: ".log"), kinds: [.removed, .truncated], endings: [.stop],
+                delaysCompaction: true)
+        ], workloads: [])
+    /// A disk that is consistent, but out of date, is the first candidate to lead.
+    static let setBackLeaders = Self(
+        operations: [DamageScenario(target: .disk, kinds: [.setBack], endings: [.lastLeader])], workloads: [])
+    /// Neither a recovery, a compaction nor a client reads the damaged batches.
+    static let unreadDamage = Self(
+        operations: [
+            DamageScenario(
+                target: .files(folder: ".events-", suffix: ".log"), kinds: [.flipped], endings: [.keepsRunning])
+        ], workloads: [])
+    static let lostObjects = Self(
+        operations: [DamageScenario(target: .objects, kinds: [.removed])], workloads: [.backup])
+    /// Local retention is about to remove the last good copy.
+    static let lostTieredObjects = Self(
+        operations: [DamageScenario(target: .objects, kinds: [.removed, .flipped])], workloads: [.backup, .tiering])
 }

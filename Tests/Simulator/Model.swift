@@ -26,6 +26,7 @@ package enum Model: String, CaseIterable, Sendable {
     case deferral
     case backup
     case tiering
+    case damage
     // Each of these is one of the models above with the `Focus` of the same name.
     case slowMirrors
     case slowSingleMirror
@@ -47,6 +48,14 @@ package enum Model: String, CaseIterable, Sendable {
     case delayedCuts
     case stalledUploads
     case tieredQueues
+    case undamaged
+    case lostFirstSegments
+    case outdatedEpochs
+    case unevenCompactions
+    case setBackLeaders
+    case unreadDamage
+    case lostObjects
+    case lostTieredObjects
 
     /// The first failure of the run with this seed, after how many lives it was met, and what had been done.
     package func failure(of seed: UInt64) throws -> FailedRun? { try outcome(of: seed).failure }
@@ -71,6 +80,7 @@ package enum Model: String, CaseIterable, Sendable {
         case .deferral: try outcome(in: DeferralModelRun(seed: seed))
         case .backup: try outcome(in: BackupModelRun(seed: seed))
         case .tiering: try outcome(in: BackupModelRun(seed: seed, isTiered: true))
+        case .damage: try outcome(in: DamageModelRun(seed: seed))
         case .slowMirrors: try outcome(in: CombinedModelRun(seed: seed, focus: .slowMirrors))
         case .slowSingleMirror: try outcome(in: CombinedModelRun(seed: seed, focus: .slowSingleMirror))
         case .loweredMinimum: try outcome(in: CombinedModelRun(seed: seed, focus: .loweredMinimum))
@@ -92,6 +102,14 @@ package enum Model: String, CaseIterable, Sendable {
         case .delayedCuts: try outcome(in: BackupModelRun(seed: seed, focus: .delayedCuts))
         case .stalledUploads: try outcome(in: BackupModelRun(seed: seed, focus: .stalledUploads))
         case .tieredQueues: try outcome(in: BackupModelRun(seed: seed, focus: .tieredQueues))
+        case .undamaged: try outcome(in: DamageModelRun(seed: seed, focus: .undamaged))
+        case .lostFirstSegments: try outcome(in: DamageModelRun(seed: seed, focus: .lostFirstSegments))
+        case .outdatedEpochs: try outcome(in: DamageModelRun(seed: seed, focus: .outdatedEpochs))
+        case .unevenCompactions: try outcome(in: DamageModelRun(seed: seed, focus: .unevenCompactions))
+        case .setBackLeaders: try outcome(in: DamageModelRun(seed: seed, focus: .setBackLeaders))
+        case .unreadDamage: try outcome(in: DamageModelRun(seed: seed, focus: .unreadDamage))
+        case .lostObjects: try outcome(in: DamageModelRun(seed: seed, focus: .lostObjects))
+        case .lostTieredObjects: try outcome(in: DamageModelRun(seed: seed, focus: .lostTieredObjects))
         }
     }
 

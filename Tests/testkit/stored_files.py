@@ -63,6 +63,7 @@ DIRECTORY_FILES = [
     FileKind("deleted-offset-checkpoint"),
     FileKind("log-start-offset-checkpoint"),
     FileKind("meta.properties"),
+    FileKind("meta.properties.copy"),
     FileKind("metadata-copy"),
     FileKind("metadata-entry-checkpoint"),
     FileKind("recovery-epoch-checkpoint"),

@@ -5,7 +5,7 @@ import MartletRuntime
 /// The objects and the faults of one bucket, which all processes of a simulation share.
 package final class SimulatedBucket: Sendable {
     package struct State: Sendable {
-        var objects: [ObjectKey: [UInt8]] = [:]
+        package var objects: [ObjectKey: [UInt8]] = [:]
         package var faults = BucketModel.Faults()
         /// Of a request on its way to the bucket, and again of its response.
         package var longestLatencyMs: Int64 = 200

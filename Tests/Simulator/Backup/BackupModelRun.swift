@@ -107,15 +107,7 @@ package final class BackupModelRun: TimedModelRun {
         // Otherwise the topic has records in the backup when it becomes tiered.
         if let tiering, generator.chance(0.7) { try tiering.enable() }
         if hasQueue { queue = try QueueWorkload(in: site, firstMachine: 220, driver, using: &generator) }
-        for number in 0..<3 {
-            let writer = try SiteClient(
-                on: 200 + number, bootstrap: site.members.map(\.id), driver, seed: generator.next())
-            let id = number == 0 ? nil : "writer\(number)"
-            writer.post { [history, partitions = site.partitions, seed = generator.next()] links in
-                RecordWriter(links, history, to: partitions, transactionalID: id, seed: seed).run()
-            }
-            writers.append(writer)
-        }
+        writers = try site.startWriters(noting: history, using: &generator)
     }
 
     private func work() throws {
@@ -132,7 +124,7 @@ package final class BackupModelRun: TimedModelRun {
         try backup.checkCuts(of: site)
         if generator.chance(0.5) { try backup.stallAnUpload(of: site) }
         try backup.checkEarlierPoint(of: site, history: history)
-        try settle()
+        try site.settle(history)
         try tiering?.compare()
         if let queue { try driver.eventually("queue") { try queue.compare(with: history) } }
         try backup.checkNewestPoint(of: site, history: history)
@@ -160,14 +152,6 @@ package final class BackupModelRun: TimedModelRun {
         driver.note("all faults end")
         backup.repair()
         try site.repair()
-    }
-
-    private func settle() throws {
-        history.change { $0.isPaused = true }
-        try site.awaitHealth()
-        guard try driver.wait(atMost: .seconds(120), until: { history.change { $0.busyWriters == 0 } }) else {
-            throw ModelFailure("settling: a writer does not finish")
-        }
     }
 
     private func perform(_ operation: Operation) throws {
@@ -256,7 +240,7 @@ extension BackupModelRun {
             try site.client.set("follower.replication.throttled.replicas", nil, of: .topic(partition.topic))
         }
         try driver.pass(.seconds(5))
-        try settle()
+        try site.settle(history)
         try checkRecovered(partition, committedBefore: committed)
     }
 

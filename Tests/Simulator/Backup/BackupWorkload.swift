@@ -105,6 +105,17 @@ final class BackupWorkload {
         guard report.isIntact else { throw ModelFailure("bucket: \(report.damagedPoints) \(report.damage)") }
     }
 
+    /// Waits until all records of a new point can be read. Earlier points may stay damaged.
+    func awaitIntactPoint(of site: Site) throws {
+        try driver.eventually("bucket", every: .seconds(10)) {
+            let (store, point) = try checkpoint(site)
+            let report: StoreVerification.Report = try onBucket(from: site) { bucket, completion in
+                StoreVerification(of: store, in: bucket, point: point, readsRecords: true).run(completion: completion)
+            }
+            guard report.isIntact else { throw NotYet("\(report.damagedPoints) \(report.damage)") }
+        }
+    }
+
     /// Checks the newest complete points against the high watermarks, none of which may have fallen.
     func checkCuts(of site: Site) throws {
         let store = try checkpoint(site).store

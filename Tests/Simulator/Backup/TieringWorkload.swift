@@ -30,6 +30,15 @@ final class TieringWorkload {
         try site.client.set("remote.storage.enable", "true", of: .topic(topic))
     }
 
+    /// Ends local retention until the next `enable`, and deletes the records that may have left a disk.
+    func keepAllRecordsOnDisks() throws {
+        try driver.eventually("tiering") {
+            try site.client.set("local.retention.bytes", nil, of: .topic(partition.topic))
+            try driver.pass(.seconds(1))
+            try site.deleteRecords(before: site.client.bounds(of: partition).upperBound, noting: history)
+        }
+    }
+
     /// Turns tiering off and on again, which deletes the records that have left the disks.
     func disableBriefly() throws {
         driver.note("\(partition.topic) is no longer tiered")

@@ -116,6 +116,9 @@ final class ClusterMember {
         try disk.list(directory).filter { $0.hasPrefix("topic") && !$0.contains(".") }.map { "\(directory)/\($0)" }
     }
 
+    /// Whether a name in the log directory is that of a partition.
+    static func isPartitionDirectory(_ name: String) -> Bool { Int(name.split(separator: "-").last ?? "") != nil }
+
     var node: NodeID { NodeID(Int32(id)) }
     var hasStarted: Bool { if case .success? = broker?.started { true } else { false } }
 

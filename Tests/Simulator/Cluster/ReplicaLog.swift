@@ -2,7 +2,7 @@ import MartletFiles
 import MartletRecords
 import MartletSimulatedDisk
 
-/// The batches that a replica has on the disk of a broker that has stopped.
+/// The batches that a replica has on the disk.
 struct ReplicaLog {
     private var batches: [Int64: Batch] = [:]
 
@@ -18,19 +18,39 @@ struct ReplicaLog {
         }
     }
 
-    init(_ disk: SimulatedFileSystem, _ directory: String) throws {
-        for name in try disk.list(directory).sorted() where name.hasSuffix(".log") {
-            let file = try disk.open("\(directory)/\(name)", .read)
-            var bytes = [UInt8](repeating: 0, count: Int(try file.size()))
-            let count = try bytes.withUnsafeMutableBytes { (buffer) throws(FileError) in
-                try file.read(into: buffer, at: 0)
-            }
-            try bytes[..<count].withUnsafeBytes { bytes in
-                var views = RecordBatches(bytes)
-                while let batch = try views.next() {
-                    batches[batch.header.baseOffset] = Batch(header: batch.header, bytes: Array(batch.bytes))
+    /// nil for a log without segments.
+    let firstSegmentOffset: Int64?
+
+    /// All that the batches span, in any order.
+    var offsets: [Int64] { batches.values.flatMap { $0.header.baseOffset..<$0.header.nextOffset } }
+
+    /// - Parameter skipsDamage: whether bytes that are no intact batch are passed over. Otherwise they are a failure.
+    init(_ disk: SimulatedFileSystem, _ directory: String, skipsDamage: Bool = false) throws {
+        let names = try disk.list(directory).sorted().filter { $0.hasSuffix(".log") }
+        firstSegmentOffset = names.first.flatMap { Int64($0.dropLast(".log".count)) }
+        for name in names {
+            var rest = (try disk.readAll("\(directory)/\(name)") ?? [])[...]
+            while !rest.isEmpty {
+                if skipsDamage, !Self.beginsWithIntactBatch(rest) {
+                    rest.removeFirst()
+                    continue
                 }
+                guard let batch = try Self.firstBatch(of: rest) else { break }
+                batches[batch.header.baseOffset] = batch
+                rest.removeFirst(batch.bytes.count)
             }
+        }
+    }
+
+    private static func beginsWithIntactBatch(_ bytes: ArraySlice<UInt8>) -> Bool {
+        bytes.withUnsafeBytes { (try? RecordBatchView($0))?.isChecksumValid == true }
+    }
+
+    private static func firstBatch(of bytes: ArraySlice<UInt8>) throws -> Batch? {
+        try bytes.withUnsafeBytes { bytes in
+            var views = RecordBatches(bytes)
+            guard let batch = try views.next() else { return nil }
+            return Batch(header: batch.header, bytes: Array(batch.bytes))
         }
     }
 

@@ -8,6 +8,22 @@ import MartletReplication
 /// `ReplicaAudit` it allows logs that do not start at 0, have gaps, or belong to a topic that was made anew.
 /// It leaves out the one topic that allows unclean elections.
 struct DurabilityAudit: Sendable {
+    /// The replicas of one broker that were damaged on purpose, which the metadata cannot know.
+    struct Excuse {
+        let node: NodeID
+        /// Files or directories. One that belongs to no partition stands for all of them.
+        let damagedPaths: [String]
+
+        func covers(_ partition: TopicPartition, on node: NodeID) -> Bool {
+            guard node == self.node else { return false }
+            return damagedPaths.contains { path in
+                let name = path.split(separator: "/").dropFirst().first ?? ""
+                return name == "\(partition)" || !ClusterMember.isPartitionDirectory(String(name))
+            }
+        }
+    }
+
+    var excuse: Excuse?
     private var committed: [TopicIDPartition: Int64] = [:]
     private var synced: [TopicIDPartition: [NodeID: Int64]] = [:]
     /// Whether `check` may find something new.
@@ -31,6 +47,8 @@ struct DurabilityAudit: Sendable {
                 for node in state.inSyncReplicas + state.eligibleLeaderReplicas {
                     let (has, needed) = (synced[key]?[node] ?? 0, committed[key] ?? 0)
                     guard has < needed else { continue }
+                    let partition = TopicPartition(topic: topic.name, partition: Int32(index))
+                    if excuse?.covers(partition, on: node) == true { continue }
                     throw ModelFailure(
                         "audit: \(topic.name)-\(index) is committed up to \(needed); broker \(node) may lead, and has synced \(has)"
                     )

@@ -94,6 +94,18 @@ extension RecordHistory {
         }
     }
 
+    /// A read that may have ended early has no deleted record, and has skipped none.
+    func checkPrefix(_ read: CommittedRead, of partition: TopicPartition, isCompacted: Bool, in place: String) throws {
+        guard let first = read.records.first, let last = read.records.last else { return }
+        guard first.offset >= deletions[partition]?.acknowledgedStart ?? 0 else {
+            throw ModelFailure("deletions: \(place) serves \(describe(first.number)), which was deleted")
+        }
+        let due = lastingOffsets(of: partition, isCompacted: isCompacted).filter { $0 < last.offset }
+        if let skipped = Set(due).subtracting(read.records.map(\.offset)).min() {
+            throw ModelFailure("contents: \(place) skips offset \(skipped)")
+        }
+    }
+
     /// Of the committed records that no replica may have deleted or compacted.
     func lastingOffsets(of partition: TopicPartition, isCompacted: Bool) -> [Int64] {
         lasting(of: partition, from: deletions[partition]?.allowedStart ?? 0, isCompacted: isCompacted).compactMap {

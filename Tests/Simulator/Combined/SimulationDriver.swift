@@ -41,14 +41,16 @@ final class SimulationDriver {
     /// Repeats `attempt` until it does not throw `NotYet`.
     ///
     /// - Throws: a `ModelFailure` that begins with `what`, after three minutes.
-    func eventually<Value>(_ what: String, _ attempt: () throws -> Value) throws -> Value {
+    func eventually<Value>(_ what: String, every pause: Interval = .milliseconds(250), _ attempt: () throws -> Value)
+        throws -> Value
+    {
         let end = simulation.now + .seconds(180)
         while true {
             do {
                 return try attempt()
             } catch let obstacle as NotYet {
                 guard simulation.now < end else { throw ModelFailure("\(what): \(obstacle.reason)") }
-                try pass(.milliseconds(250))
+                try pass(pause)
             }
         }
     }

@@ -126,6 +126,12 @@ final class Site {
         try audit.change { if hasChanged || $0.hasChanges { try $0.check(metadata.image) } }
     }
 
+    /// Lets `checkDurability` pass over damaged replicas; nil ends that.
+    func excuse(_ excuse: DurabilityAudit.Excuse?) {
+        audit.change { $0.excuse = excuse }
+        hasUnauditedMetadata = true
+    }
+
     /// Ends all faults.
     func repair() throws {
         etcd.setAway(false)
@@ -161,6 +167,35 @@ final class Site {
     }
 }
 
+// MARK: - Writers
+
+extension Site {
+    /// Starts one writer without transactions, and two with them.
+    func startWriters(noting history: Shared<RecordHistory>, using generator: inout SeededGenerator) throws
+        -> [SiteClient]
+    {
+        var writers: [SiteClient] = []
+        for number in 0..<3 {
+            let writer = try SiteClient(on: 200 + number, bootstrap: members.map(\.id), driver, seed: generator.next())
+            let id = number == 0 ? nil : "writer\(number)"
+            writer.post { [partitions, seed = generator.next()] links in
+                RecordWriter(links, history, to: partitions, transactionalID: id, seed: seed).run()
+            }
+            writers.append(writer)
+        }
+        return writers
+    }
+
+    /// Pauses the writers, and waits until they have finished and the site is healthy.
+    func settle(_ history: Shared<RecordHistory>) throws {
+        history.change { $0.isPaused = true }
+        try awaitHealth()
+        guard try driver.wait(atMost: .seconds(120), until: { history.change { $0.busyWriters == 0 } }) else {
+            throw ModelFailure("settling: a writer does not finish")
+        }
+    }
+}
+
 // MARK: - Deleting records
 
 extension Site {
@@ -169,6 +204,10 @@ extension Site {
     func deleteSomeRecords(noting history: Shared<RecordHistory>, using generator: inout SeededGenerator) throws {
         let bounds = try client.bounds(of: retained)
         let offset = Int64.random(in: bounds.lowerBound...bounds.upperBound, using: &generator)
+        try deleteRecords(before: offset, noting: history)
+    }
+
+    func deleteRecords(before offset: Int64, noting history: Shared<RecordHistory>) throws {
         driver.note("the records of \(retained) before \(offset) are deleted")
         changeDeletions(in: history) { $0.allowedStart = max($0.allowedStart, offset) }
         try client.deleteRecords(of: retained, before: offset)
