@@ -327,7 +327,8 @@ let featuresTargets: [Target] = [
             "Metadata", "ObjectStorage", "Records",
         ], release: .size),
     tests(
-        "Features/Remote/RemoteStorage", ["Bytes", "LogStorage", "MartletConfiguration", "Metadata", "ObjectStorage"]),
+        "Features/Remote/RemoteStorage",
+        ["Bytes", "Controller", "LogStorage", "MartletConfiguration", "Metadata", "ObjectStorage"]),
     library(
         "Features/Remote/RemoteService",
         [

@@ -29,6 +29,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     /// Whether restore points include the brokers' defaults of retention.
     public var hasRetentionDefaults: Bool { self >= .one }
 
+    /// Whether a manifest says of each extent whether its age is verified.
+    public var hasVerifiedExtentAges: Bool { self >= .one }
+
     /// Whether the state of a share partition may have a pause of more than `Int32.max` milliseconds.
     public var hasLongSharePauses: Bool { self >= .one }
 

@@ -142,11 +142,11 @@ extension PartitionTiering {
         let timestamp = bound.timestamp
         let query =
             bound.usesWriteTimes ? log.firstOffset(notOlderThan: timestamp) : log.offset(forTimestamp: timestamp)
-        // The tier's largest timestamp does not cover the records that have none.
-        let lowestUsefulMaximum = bound.usesWriteTimes ? Int64.min : timestamp
+        // The tier's largest timestamp does not cover the records that have none, so it cannot rule them out.
+        let requiredTimestamp = bound.usesWriteTimes ? nil : timestamp
         // The disk comes first. Whatever leaves it meanwhile is in the pointer that the search of the bucket then takes.
         searchDisk(query, failed: completion) { local in
-            searchBucket(for: .firstRecord(bound), reaching: lowestUsefulMaximum) { remote in
+            searchBucket(for: .firstRecord(bound), unlessOlderThan: requiredTimestamp) { remote in
                 completion(remote.map { $0 ?? local })
             }
         }
@@ -156,7 +156,7 @@ extension PartitionTiering {
     public func findRecordWithMaxTimestamp(completion: @escaping SearchCompletion) {
         searchDisk(log.maxTimestampOffset(), failed: completion) { local in
             let localMaximum = local?.timestamp ?? 0
-            searchBucket(for: .maxTimestamp, reaching: localMaximum) { result in
+            searchBucket(for: .maxTimestamp, unlessOlderThan: localMaximum) { result in
                 guard case .success(let remote) = result else { return completion(result) }
                 // Of two records with the same timestamp, the one in the bucket is the earlier.
                 if let remote, remote.timestamp >= localMaximum { return completion(.success(remote)) }
@@ -187,13 +187,12 @@ extension PartitionTiering {
         }
     }
 
-    /// - Parameter timestamp: the bucket is not asked if all its records are older.
+    /// - Parameter timestamp: the bucket is not asked if all its records are older. With nil it is always asked.
     private func searchBucket(
-        for search: TimestampSearch, reaching timestamp: Int64, completion: @escaping SearchCompletion
+        for search: TimestampSearch, unlessOlderThan timestamp: Int64?, completion: @escaping SearchCompletion
     ) {
-        guard log.hasRemoteRecords, let tier = log.tier, tier.maxTimestamp >= timestamp else {
-            return completion(.success(nil))
-        }
+        guard log.hasRemoteRecords, let tier = log.tier else { return completion(.success(nil)) }
+        if let timestamp, tier.maxTimestamp < timestamp { return completion(.success(nil)) }
         guard let remoteLogs = resources.remoteLogs else { return completion(.failure(SearchFailure())) }
         remoteLogs.search(search, in: pointer, from: log.logStartOffset, completion: completion)
     }

@@ -111,7 +111,7 @@ struct Manifest: Sendable, Equatable {
 
 extension Manifest {
     func encoded(at level: FormatLevel) -> [UInt8] {
-        let format: ObjectFormat = level == .zero ? .manifestAtLevelZero : .manifest
+        let format: ObjectFormat = level.hasVerifiedExtentAges ? .manifest : .manifestAtLevelZero
         return format.encode { writer in
             writer.writeVarlong(copiedCleanedOffset)
             writer.writeVarlong(copyRound)

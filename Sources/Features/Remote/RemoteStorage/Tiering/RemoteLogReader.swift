@@ -213,16 +213,26 @@ extension RemoteLogReader {
         }
     }
 
-    /// The largest timestamp of an entry or a block may be that of a deleted record. The search then goes on behind it.
     private func findRecord(
         within bound: TimestampBound, in pointer: RemotePointer, from start: Int64, deadline: MonotonicTime,
+        completion: @escaping SearchCompletion
+    ) {
+        let read = orFail(completion) { [self] (entries: [ManifestEntry]) in
+            findRecord(within: bound, among: entries, from: start, deadline: deadline, completion: completion)
+        }
+        readEntries(of: pointer, from: start, completion: verifyingAges(for: bound, then: read))
+    }
+
+    /// The largest timestamp of an entry or a block may be that of a deleted record. The search then goes on behind it.
+    private func findRecord(
+        within bound: TimestampBound, among entries: [ManifestEntry], from start: Int64, deadline: MonotonicTime,
         completion: @escaping SearchCompletion
     ) {
         guard bucket.environment.now < deadline else {
             return completion(.failure(.other("the search by time has timed out at offset \(start)")))
         }
         let goOn = { [self] (offset: Int64) in
-            findRecord(within: bound, in: pointer, from: offset, deadline: deadline, completion: completion)
+            findRecord(within: bound, among: entries, from: offset, deadline: deadline, completion: completion)
         }
         let searchBlock = { [self] (block: BlockLocation) in
             let read = orFail(completion) { (bytes: [UInt8]) in
@@ -231,19 +241,17 @@ extension RemoteLogReader {
             }
             readBatches(of: block, completion: read)
         }
-        let read = orFail(completion) { [self] (entries: [ManifestEntry]) in
-            guard let entry = entries.first(where: bound.mayMatch(entry:)) else { return completion(.success(nil)) }
-            let expanded = orFail(completion) { (extents: [ManifestEntry]) in
-                let blocks = extents.filter(bound.mayMatch(entry:)).flatMap(\.blockLocations)
-                guard let block = blocks.first(where: { $0.offsets.upperBound > start && bound.mayMatch(block: $0) })
-                else {
-                    return goOn(entry.offsets.upperBound)
-                }
-                searchBlock(block)
-            }
-            expand([entry], completion: verifyingAges(for: bound, then: expanded))
+        guard let entry = entries.from(start).first(where: bound.mayMatch(entry:)) else {
+            return completion(.success(nil))
         }
-        readEntries(of: pointer, from: start, completion: verifyingAges(for: bound, then: read))
+        let expanded = orFail(completion) { (extents: [ManifestEntry]) in
+            let blocks = extents.filter(bound.mayMatch(entry:)).flatMap(\.blockLocations)
+            guard let block = blocks.first(where: { $0.offsets.upperBound > start && bound.mayMatch(block: $0) }) else {
+                return goOn(entry.offsets.upperBound)
+            }
+            searchBlock(block)
+        }
+        expand([entry], completion: verifyingAges(for: bound, then: expanded))
     }
 
     /// Passes entries on with verified ages, if the search depends on these.

@@ -43,7 +43,8 @@ extension TieringSettings {
             let firstExtentSize = entry.kind == .page ? Int64(ExtentContent.largest) : entry.size
             let isSurplus = surplus >= firstExtentSize
             guard isSurplus || isExpired(entry, now: now) else { break }
-            guard entry.kind != .page, isSurplus || entry.index.isAgeVerified else {
+            let dependsOnUnverifiedAge = !isSurplus && !entry.index.isAgeVerified
+            if entry.kind == .page || dependsOnUnverifiedAge {
                 expiry.undecided = entry
                 break
             }

@@ -16,6 +16,8 @@ final class UploadTimes {
     private let listings = WorkQueue(limit: 1)
     /// In milliseconds since 1970.
     private var times: [StoreID: [RemoteObjectID: Int64]] = [:]
+    /// The estimates for objects that a listing has lacked. Without them, two lost objects would cause listings in turns.
+    private var timesOfLostObjects: [RemoteObjectID: Int64] = [:]
     private var isPrefetching = false
 
     init(of store: any ObjectStore, environment: any RemoteEnvironment) {
@@ -27,7 +29,7 @@ final class UploadTimes {
     func verified(_ entry: ManifestEntry) -> ManifestEntry? {
         if entry.kind == .page || entry.index.isAgeVerified { return entry }
         let object = entry.location.object
-        guard let time = times[object.store]?[object] else { return nil }
+        guard let time = time(of: object) else { return nil }
         var verified = entry
         verified.index.retentionTimestamp = max(entry.index.retentionTimestamp, time + Self.precisionMs)
         verified.index.isAgeVerified = true
@@ -59,14 +61,18 @@ final class UploadTimes {
         }
     }
 
+    private func time(of object: RemoteObjectID) -> Int64? {
+        times[object.store]?[object] ?? timesOfLostObjects[object]
+    }
+
     private func loadTime(of object: RemoteObjectID, completion: @escaping RemoteCompletion<Void>) {
         // A listing that was ahead in the queue may have found it.
-        guard times[object.store]?[object] == nil else { return completion(.success(())) }
+        guard time(of: object) == nil else { return completion(.success(())) }
         let prefix = BucketLayout.data(of: object.store)
         store.list(below: prefix) { [self] result in
             switch result {
             case .success(let listing):
-                times[object.store] = times(in: listing, including: object)
+                storeTimes(in: listing, including: object)
                 completion(.success(()))
             case .failure(let error):
                 completion(.failure(.request(prefix, error)))
@@ -75,7 +81,7 @@ final class UploadTimes {
     }
 
     /// If the wanted object is lost, it gets the time of the first object of a later round. A disk may still have its records.
-    private func times(in listing: [ListedObject], including wanted: RemoteObjectID) -> [RemoteObjectID: Int64] {
+    private func storeTimes(in listing: [ListedObject], including wanted: RemoteObjectID) {
         let now = environment.wallTime.timestamp
         var times: [RemoteObjectID: Int64] = [:]
         for listed in listing {
@@ -84,8 +90,8 @@ final class UploadTimes {
         }
         if times[wanted] == nil {
             let later = times.filter { object, _ in object.round > wanted.round }
-            times[wanted] = later.values.min() ?? now
+            timesOfLostObjects[wanted] = later.values.min() ?? now
         }
-        return times
+        self.times[wanted.store] = times
     }
 }

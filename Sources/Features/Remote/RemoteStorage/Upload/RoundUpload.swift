@@ -99,7 +99,9 @@ final class RoundUpload {
 
     private func enforceRetention(of upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
         let bucket = writer.bucket
-        while let undecided = upload.enforceRetention(now: bucket.environment.expiryTime), !isTimeUp {
+        while true {
+            let undecided = upload.enforceRetention(now: bucket.environment.expiryTime)
+            guard let undecided, !isTimeUp else { break }
             if undecided.kind == .page { return enforceRetention(of: upload, within: undecided, done: done) }
             guard let verified = bucket.uploadTimes.verified(undecided) else {
                 // A listing can take longer than a round. The uploads must not wait for it, so a later round decides.

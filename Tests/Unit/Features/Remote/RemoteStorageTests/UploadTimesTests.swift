@@ -54,6 +54,14 @@ import Testing
         #expect(ages == [11_000, 31_000, 31_000])
     }
 
+    @Test func aListingKeepsTheTimesOfOtherLostObjects() throws {
+        for lost in extents[..<2] {
+            times.prefetch(for: lost)
+            try respond(with: [extents[2]], at: [30_000])
+        }
+        #expect(ages == [31_000, 31_000, 31_000])
+    }
+
     @Test func aFailedListingVerifiesNothingAndIsRepeated() {
         times.prefetch(for: extents[0])
         store.listings.removeLast()(.failure(.accessDenied("no")))

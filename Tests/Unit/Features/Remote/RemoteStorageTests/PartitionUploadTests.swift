@@ -1,0 +1,29 @@
+import MartletBytes
+import MartletController
+import MartletMetadata
+import Testing
+
+@testable import MartletRemoteStorage
+
+@Suite struct PartitionUploadTests {
+    private func upload(of manifest: Manifest, settings: TieringSettings = TieringSettings()) -> PartitionUpload {
+        var previous = Samples.pointer(manifest.offsets ?? 0..<0)
+        previous.isTiered = true
+        previous.maxTimestamp = 9_000
+        let cut = PartitionCut(
+            partition: LedPartition(key: Samples.partition, leaderEpoch: 4), offsets: previous.offsets, size: 0,
+            cleanedOffset: 0, tiering: settings)
+        let upload = PartitionUpload(cut: cut, previous: previous, rewrite: nil, store: Samples.store())
+        upload.begin(with: manifest)
+        return upload
+    }
+
+    /// A page may have an extent without timestamps that was uploaded at 9,000, and its index does not show that.
+    @Test(arguments: [true, false])
+    func theLargestTimestampFallsOnlyWithoutPages(hasPage: Bool) {
+        var entry = Samples.entry(0..<10, hasPage ? .page : .extent)
+        entry.index.retentionTimestamp = 1_000
+        let commit = upload(of: Manifest(entries: [entry])).commit(manifestAt: entry.location)
+        #expect(commit.next.maxTimestamp == (hasPage ? 9_000 : 1_000))
+    }
+}
