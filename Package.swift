@@ -328,7 +328,7 @@ let featuresTargets: [Target] = [
         ], release: .size),
     tests(
         "Features/Remote/RemoteStorage",
-        ["Bytes", "Controller", "LogStorage", "MartletConfiguration", "Metadata", "ObjectStorage"]),
+        ["Bytes", "Controller", "LogModels", "LogStorage", "MartletConfiguration", "Metadata", "ObjectStorage"]),
     library(
         "Features/Remote/RemoteService",
         [

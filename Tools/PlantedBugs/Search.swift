@@ -137,6 +137,7 @@ extension PlantedBug {
         case .cutWithoutFreeze: [.delayedCuts]
         case .pointerCommittedBelowFence: [.stalledUploads]
         case .logStartTakenFromFirstSegment, .laterAbortsNotGathered, .restartForgetsTransactions: [.tiering]
+        case .segmentLeavesDiskUnverified, .lostObjectNotUploaded: [.tiering]
         case .shareSkipsRemoteRecords: [.tieredQueues]
         }
     }

@@ -24,19 +24,41 @@ package struct BackupAdmin {
             }
             completion(.success(response))
         }
-        guard action == .checkpoint || action == .claim else {
+        guard action == .checkpoint || action == .claim || action == .verify else {
             return client.send(
                 request, to: .controller, refusal: \.errorCode.retriedByAdministration, completion: responded)
         }
-        // These two wait for the bucket, and are not retried: each attempt would write another point or store.
+        // These wait for the bucket, and are not retried: each attempt would write another point or store.
         // The first request finds the controller, with the usual retries.
         let found = orFail(completion) { (_: ManageBackupResponse) in
             client.attempt(request, to: .controller, timeout: Self.checkpointTimeout, completion: responded)
         }
         send(.describe, completion: found)
     }
+
+    /// Has the cluster compare the bucket's listing with its pointers now, and repair what is damaged.
+    ///
+    /// - Parameter completion: gets up to 1,000 ranges that were repaired or are still damaged, the damaged ones first.
+    ///   It gets nil if no backup is running.
+    package func verifyBucket(completion: @escaping AdminCompletion<[ManageBackupResponse.BucketDamage]?>) {
+        let described = orFail(completion) { (status: ManageBackupResponse) in
+            guard status.kind == .running else { return completion(.success(nil)) }
+            send(.verify) { result in completion(result.map { $0.damage }) }
+        }
+        send(.describe, completion: described)
+    }
 }
 
 extension ManageBackupResponse {
     package var kind: BackupStatusKind? { BackupStatusKind(rawValue: state) }
+}
+
+extension ManageBackupResponse.BucketDamage {
+    /// A state that this version does not know counts as a repair that has not ended.
+    package var kind: BucketDamageState { BucketDamageState(rawValue: state) ?? .repairing }
+
+    /// For example `orders-3, offsets 10 to 19: lost (KEY)`.
+    package var text: String {
+        "\(topic)-\(partition), offsets \(startOffset) to \(endOffset - 1): \(kind) (\(object))"
+    }
 }

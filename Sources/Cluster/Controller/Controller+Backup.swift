@@ -57,6 +57,9 @@ extension Controller {
     public func disableBackup(isForced: Bool) -> ControllerResult<ControllerError?> {
         guard image.remote.store != nil else { return ControllerResult(reply: nil) }
         if let refusal = refusalOfEndingTieredStorage { return ControllerResult(reply: refusal) }
+        if !isForced, let topic = image.topics.all.filter(image.isEndingTiering).map(\.name).min() {
+            return ControllerResult(reply: ControllerError(.policyViolation, Self.stillTieredMessage(topic: topic)))
+        }
         let recovering = image.remote.recovering.count
         guard recovering > 0 else { return ControllerResult(records: [.remote(.state(.disabled))], reply: nil) }
         guard isForced else {
@@ -131,15 +134,6 @@ extension Controller {
             return pointer != RemotePointer() && pointer.recovery == nil
         }
         return RemoteRecord.records(of: obsolete.map { PointerChange($0, to: RemotePointer()) }).map { .remote($0) }
-    }
-
-    /// Removes the pointers of partitions whose objects are missing, so that their leaders upload all records again.
-    public func resetPointers(of partitions: [TopicIDPartition], in store: StoreID) -> ControllerResult<Void> {
-        guard image.remote.store?.id == store else { return ControllerResult(reply: ()) }
-        // A leader that has yet to recover has nothing to upload. A tiered one would give up its intact objects too.
-        let served = partitions.filter { image.remote[$0].recovery == nil && !image.remote[$0].isTiered }
-        let changes = served.map { PointerChange($0, to: RemotePointer()) }
-        return ControllerResult(records: RemoteRecord.records(of: changes).map { .remote($0) }, reply: ())
     }
 
     private func isCurrent(_ leaderEpoch: LeaderEpoch, of partition: TopicIDPartition) -> Bool {

@@ -19,10 +19,26 @@ extension Controller {
         if wasTiered, !isTiered, !TopicKey.remoteLogDeleteOnDisable.isOn(in: after) {
             throw ControllerError(
                 .invalidConfig,
-                "Turning remote.storage.enable off deletes the records that any replica has only in the bucket. To confirm that, set "
+                "Turning remote.storage.enable off deletes the records that are only in the bucket. To confirm that, set "
                     + "remote.log.delete.on.disable=true. To keep them and upload no more, set remote.log.copy.disable=true."
             )
         }
+        let endsBackup = TopicKey.remoteBackupEnable.isOn(in: before) && !TopicKey.remoteBackupEnable.isOn(in: after)
+        if endsBackup, needsBucket(topic) {
+            throw ControllerError(.invalidConfig, Self.stillTieredMessage(topic: topic))
+        }
+    }
+
+    /// Without the pointers, the replica with the shortest disk would give its start to all others when it leads. But ending
+    /// the backup stays the way out for a partition that cannot recover from the bucket.
+    private func needsBucket(_ name: String) -> Bool {
+        guard let topic = image.topics[name], image.hasReplicatedTier(topic) else { return false }
+        return topic.partitionKeys.allSatisfy { image.remote[$0].recovery == nil }
+    }
+
+    static func stillTieredMessage(topic: String) -> String {
+        "Replicas of '\(topic)' may still need the bucket. With remote.storage.enable off, wait until "
+            + "'martlet remote status' no longer names the topic."
     }
 
     private func obstacleToTiering(of topic: String) -> String? {

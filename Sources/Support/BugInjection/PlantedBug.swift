@@ -122,6 +122,8 @@ public enum PlantedBug: CaseIterable, Sendable {
     case shareSkipsRemoteRecords
     case laterAbortsNotGathered
     case restartForgetsTransactions
+    case segmentLeavesDiskUnverified
+    case lostObjectNotUploaded
 }
 
 #if PLANTED_BUGS

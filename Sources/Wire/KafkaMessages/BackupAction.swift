@@ -7,6 +7,8 @@ public enum BackupAction: Int8, Sendable {
     case disable
     /// Go on in a new store, and keep what the old one has. Only the controller does that.
     case claim
+    /// Compare the bucket's listing with the pointers, and repair what is damaged. Only the controller does that.
+    case verify
 }
 
 /// The values of `ManageBackupResponse.state`.
@@ -17,4 +19,13 @@ public enum BackupStatusKind: Int8, Sendable {
     case starting
     case running
     case disabled
+}
+
+/// The values of `ManageBackupResponse.BucketDamage.state`.
+public enum BucketDamageState: Int8, Sendable {
+    /// The repair has not ended. It may be waiting for a replica that is away.
+    case repairing
+    case repaired
+    /// No replica has these records on its disk.
+    case lost
 }

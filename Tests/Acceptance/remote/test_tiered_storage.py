@@ -358,8 +358,12 @@ def test_a_lost_object_is_an_error_and_nothing_is_skipped(tiered_broker, backup)
     wait_until(lambda: "objects of the backup are missing" in broker.log_text())
     checkpoint(broker)
     assert b"first" in fetch(broker, 0)[1]
+    wait_until(lambda: "events-0, offsets 1 to 1: lost" in call(broker, "remote", "status"))
+    assert "backup.lost" in run(broker, "doctor").stdout
     call(broker, "topic", "trim", "events", "--before-offset", "2", "--yes")
     assert values(broker, "events") == ["third"]
+    checkpoint(broker)
+    assert backups.status(broker)["damage"] == []
 
 
 def test_settings_that_would_lose_records_are_refused(tiered_broker):
@@ -380,6 +384,7 @@ def test_settings_that_would_lose_records_are_refused(tiered_broker):
 
     produce(broker, "events", ["local"])
     configure(broker, "remote.storage.enable=false", "remote.log.delete.on.disable=true")
+    checkpoint(broker)
     assert values(broker, "events") == ["local"]
     configure(broker, "remote.storage.enable=true")
     assert values(broker, "events") == ["local"]
@@ -533,10 +538,13 @@ def test_a_clone_keeps_its_tiered_records_when_it_claims_a_store(make_broker, ti
     assert checkpoint(original)["store"] == store
 
 
-def test_a_new_replica_copies_only_the_tail_and_knows_the_producers(tmp_path):
+@pytest.mark.parametrize("is_tiered_at_first", ["true", pytest.param("false", marks=pytest.mark.nightly)])
+def test_a_new_replica_copies_only_the_tail_and_knows_the_producers(tmp_path, is_tiered_at_first):
     backup = Backup.in_directory(tmp_path / "bucket", interval_ms=3_600_000)
     with Cluster(tmp_path, backup.settings) as cluster:
-        create_topic(cluster, "events", 1, 1, **{"remote.storage.enable": "true", "min.insync.replicas": "1"})
+        create_topic(
+            cluster, "events", 1, 1, **{"remote.storage.enable": is_tiered_at_first, "min.insync.replicas": "1"}
+        )
         old = cluster.brokers[describe(cluster)["partitions"][0]["leader"] - 1]
         new = next(broker for broker in cluster.brokers if broker is not old)
         produce(cluster, "events", numbers(0, 10))
@@ -548,6 +556,8 @@ def test_a_new_replica_copies_only_the_tail_and_knows_the_producers(tmp_path):
             "timestamp": int(time.time() * 1_000) - 2 * DAY_MS,
         }
         assert write_batch(old, [(None, "once")], **once) == (0, 10)
+        checkpoint(cluster)
+        configure(cluster, "remote.storage.enable=true")
         checkpoint(cluster)
         produce(cluster, "events", ["tail"])
 
@@ -580,6 +590,136 @@ def test_segments_stay_until_the_disk_has_their_pointer(tmp_path):
         assert offset(leader, EARLIEST_LOCAL) == 0
         copy.rmdir()
         wait_until(lambda: offset(leader, EARLIEST_LOCAL) == 10)
+
+
+def verify_bucket(broker):
+    """The offsets and the state of each range that the action `verify` of ManageBackup reports."""
+    with contextlib.closing(Raw(broker, timeout=60)) as raw:
+        response = raw.call("ManageBackup", 0, action=5)
+    assert response["errorCode"] == 0
+    states = ["repairing", "repaired", "lost"]
+    return [(row["startOffset"], row["endOffset"], states[row["state"]]) for row in response.get("damage", [])]
+
+
+DAMAGES = {
+    "missing": lambda path: path.unlink(),
+    "truncated": lambda path: path.write_bytes(path.read_bytes()[:-1]),
+    "corrupt": lambda path: path.write_bytes(bytes(byte ^ 1 for byte in path.read_bytes())),
+}
+
+
+@pytest.mark.parametrize("damage", DAMAGES)
+def test_a_damaged_object_is_uploaded_again_before_its_segment_leaves(make_broker, backup, damage):
+    broker = make_broker(settings=backup.settings).start()
+    create_topic(broker, "events", **{"remote.storage.enable": "true"})
+    produce(broker, "events", ["intact"])
+    checkpoint(broker)
+    client = backups.producer(broker, **{"transactional.id": "writer"})
+    client.init_transactions(60)
+    client.begin_transaction()
+    client.produce("events", "aborted")
+    assert client.flush(60) == 0
+    client.abort_transaction(60)
+    produce(broker, "events", ["doomed"])
+    wait_until(lambda: values(broker, "events") == ["intact", "doomed"])
+    checkpoint(broker)
+    DAMAGES[damage](*backup.files_with(b"doomed"))
+
+    configure(broker, "local.retention.bytes=0")
+    offload(broker)
+
+    assert values(broker, "events") == ["intact", "doomed"]
+    assert len(backup.files_with(b"intact")) == 1
+
+
+@pytest.mark.parametrize("copy", [0, 1])
+@pytest.mark.parametrize("damage", ["missing", "corrupt"])
+def test_a_manifest_survives_the_loss_of_either_copy(tiered_broker, backup, damage, copy):
+    produce(tiered_broker, "events", numbers(0, 10))
+    offload(tiered_broker)
+    assert verify_bucket(tiered_broker) == []
+    DAMAGES[damage](sorted(backup.files_with(b"MRTM"))[copy])
+    assert backup.verify("--read")["damage"] == []
+    assert values(tiered_broker, "events") == numbers(0, 10)
+    assert verify_bucket(tiered_broker) == [(0, 10, "repaired")]
+    assert verify_bucket(tiered_broker) == []
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_bucket_that_is_set_back_gets_what_the_disk_still_has(tiered_broker, backup, tmp_path, restarts):
+    broker = tiered_broker
+    produce(broker, "events", ["old"])
+    offload(broker)
+    shutil.copytree(backup.folder, tmp_path / "earlier")
+    produce(broker, "events", ["gone"])
+    offload(broker)
+    configure(broker, "local.retention.bytes=-2")
+    produce(broker, "events", ["on the disk"])
+    checkpoint(broker)
+    shutil.rmtree(backup.folder)
+    (tmp_path / "earlier").rename(backup.folder)
+    if restarts:
+        broker.restart_after_kill()
+
+    checkpoint(broker)
+
+    assert backup.files_with(b"on the disk")
+    assert verify_bucket(broker) == [(1, 2, "lost")]
+    configure(broker, "local.retention.bytes=0")
+    produce(broker, "events", ["new"])
+    offload(broker)
+    assert b"old" in fetch(broker, 0)[1]
+    assert fetch(broker, 1) == (CORRUPT_MESSAGE, b"")
+    assert b"on the disk" in fetch(broker, 2)[1]
+
+
+@pytest.fixture
+def short_leader(tmp_path):
+    """A cluster, its backup, and a broker that follows. Only that one has the record `early` on its disk."""
+    backup = Backup.in_directory(tmp_path / "bucket", interval_ms=3_600_000)
+    with Cluster(tmp_path, backup.settings | {"martlet.shards": 3}) as cluster:
+        create_topic(cluster, "events", 1, 1, **{"remote.storage.enable": "true", "min.insync.replicas": "1"})
+        old = cluster.brokers[describe(cluster)["partitions"][0]["leader"] - 1]
+        new = next(broker for broker in cluster.brokers if broker is not old)
+        produce(cluster, "events", ["early"])
+        checkpoint(cluster)
+        cluster.call("cluster", "move", "events", "--to", f"{new.settings['node.id']},{old.settings['node.id']}")
+        old.stop()
+        wait_until(lambda: list_offset(new, EARLIEST_LOCAL) == (0, 1))
+        old.start()
+        cluster.heal()
+        yield cluster, backup, old
+
+
+@pytest.mark.nightly
+def test_a_lost_object_comes_from_the_disk_of_a_follower(short_leader):
+    cluster, backup, _ = short_leader
+    DAMAGES["missing"](*backup.files_with(b"early"))
+    configure(cluster, "local.retention.bytes=0")
+    wait_until(lambda: checkpoint(cluster) and backup.files_with(b"early"))
+    checkpoint(cluster)
+    assert values(cluster, "events") == ["early"]
+
+
+@pytest.mark.nightly
+def test_tiering_lasts_until_no_replica_needs_the_bucket(short_leader):
+    cluster, _, complete = short_leader
+    leader = cluster.brokers[describe(cluster)["partitions"][0]["leader"] - 1]
+    configure(cluster, "remote.storage.enable=false", "remote.log.delete.on.disable=true")
+    checkpoint(cluster)
+    assert values(cluster, "events") == ["early"]
+    assert "tiering is turned off for events" in call(cluster, "remote", "status")
+    assert "still need the bucket" in configure(cluster, "martlet.remote.backup.enable=false", status=1).stderr
+    assert "still need the bucket" in run(cluster, "remote", "disable", "--yes", status=1).stderr
+
+    # A replica that is added now copies the whole log.
+    leader.stop()
+    shutil.rmtree(leader.data)
+    leader.start()
+    cluster.heal()
+    wait_until(lambda: checkpoint(cluster) and "turned off" not in call(cluster, "remote", "status"))
+    complete.stop()
+    assert values(leader, "events") == ["early"]
 
 
 def test_the_page_leads_to_records_from_the_bucket(tmp_path):

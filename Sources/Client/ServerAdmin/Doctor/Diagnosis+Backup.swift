@@ -24,6 +24,14 @@ extension Diagnosis {
                 "\(counted(status.recoveringPartitions, "partition")) must still recover from the bucket",
                 why: "They do not serve until then.", fix: "martlet remote status --wait")
         }
+        let lost = status.damage.filter { $0.kind == .lost }
+        if let first = lost.first {
+            let others = lost.count > 1 ? ", and \(lost.count - 1) more" : ""
+            find(
+                .error, "backup.lost", "neither the bucket nor a disk has some records: \(first.text)\(others)",
+                why: "Consumers stop at these offsets, and a restore lacks them.",
+                fix: "put the objects back, or trim the topics past the offsets in: martlet remote status")
+        }
         let isOld = age < 0 || age / Self.toleratedIntervals > status.intervalMs
         let reasons = status.problems.joined(separator: "; ")
         if isOld, age >= 0 || !reasons.isEmpty {

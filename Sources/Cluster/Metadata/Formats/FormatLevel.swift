@@ -10,6 +10,8 @@
 /// | | A broker's protections and whether it has a bucket, in version 2 of its registration. |
 /// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |
 /// | | A version byte in the cursors and event ids of the HTTP API. |
+/// | 2 | A second copy of each object with manifests or a page. |
+/// | | That `remote.log.delete.on.disable` has been applied, in version 3 of a manifest. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -31,6 +33,12 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether a manifest says of each extent whether its age is verified.
     public var hasVerifiedExtentAges: Bool { self >= .one }
+
+    /// Whether each object with manifests or a page is stored twice.
+    public var hasManifestCopies: Bool { self >= .two }
+
+    /// Whether a manifest says that `remote.log.delete.on.disable` has been applied.
+    public var hasDeletionOnDisable: Bool { self >= .two }
 
     /// Whether the state of a share partition may have a pause of more than `Int32.max` milliseconds.
     public var hasLongSharePauses: Bool { self >= .one }

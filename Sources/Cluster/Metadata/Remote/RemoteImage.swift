@@ -144,6 +144,14 @@ extension ClusterImage {
         return isOn(.remoteStorageEnable, in: name)
     }
 
+    /// Whether `remote.storage.enable` is off, and a replica may still need the bucket for records that another one has.
+    public func isEndingTiering(_ topic: TopicImage) -> Bool { !isTiered(topic.id) && hasReplicatedTier(topic) }
+
+    /// Whether a partition of the topic has a tiered pointer and several replicas, whose disks may begin at different offsets.
+    public func hasReplicatedTier(_ topic: TopicImage) -> Bool {
+        zip(topic.partitionKeys, topic.partitions).contains { remote[$0].isTiered && $1.replicas.count > 1 }
+    }
+
     /// Whether the topic is tiered, and its new records are kept out of the bucket by `remote.log.copy.disable`.
     public func isCopyingDisabled(_ topicID: UUID) -> Bool {
         guard let name = topics[topicID]?.name else { return false }

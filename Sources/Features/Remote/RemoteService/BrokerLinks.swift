@@ -23,18 +23,19 @@ final class BrokerLinks: RoundParticipants {
 
     func send(
         _ step: RoundStep, of round: RoundID, to broker: BrokerImage, timeLimitMs: Int64, timeoutMs: Int64,
-        completion: @escaping (StepResponse) -> Void
+        damaged: [DamagedObject], completion: @escaping (StepResponse) -> Void
     ) {
         guard broker.id != context.nodeID else {
             return shards.call(
-                0, { $0.serve(step, of: round, timeLimitMs: timeLimitMs, completion: $1) }, completion: completion)
+                0, { $0.serve(step, of: round, timeLimitMs: timeLimitMs, damaged: damaged, completion: $1) },
+                completion: completion)
         }
         guard let connection = connections.connection(to: broker) else {
             return completion(StepResponse(problem: "it has no listener for other brokers"))
         }
         let request = BackupRoundRequest(
             step: step.rawValue, store: Int64(bitPattern: round.store.rawValue), round: round.number,
-            timeLimitMs: Int32(clamping: timeLimitMs))
+            timeLimitMs: Int32(clamping: timeLimitMs), damagedObjects: damaged.map { .init($0) })
         connection.send(request, deadline: loop.now + .milliseconds(timeoutMs)) { result in
             switch result {
             case .success(let response): completion(StepResponse(response))
@@ -55,6 +56,7 @@ extension StepResponse {
                     partition: LedPartition(key: key, leaderEpoch: LeaderEpoch(cut.leaderEpoch)),
                     offsets: cut.startOffset..<cut.endOffset)
             }, oldestRewriteRound: response.oldestRewriteRound < 0 ? nil : response.oldestRewriteRound)
+        damage = response.damage.compactMap(\.damage)
         let texts = Dictionary(response.retentionDefaults.map { ($0.name, $0.value) }) { first, _ in first }
         if !texts.isEmpty { retentionDefaults = RetentionDefaults(texts: texts) }
     }

@@ -13,7 +13,10 @@ extension RemoteStorageService {
     }
 
     /// Takes one step of a round on all shards of this broker.
-    func serve(_ step: RoundStep, of round: RoundID, timeLimitMs: Int64, completion: @escaping (StepResponse) -> Void) {
+    func serve(
+        _ step: RoundStep, of round: RoundID, timeLimitMs: Int64, damaged: [DamagedObject],
+        completion: @escaping (StepResponse) -> Void
+    ) {
         guard setup != nil else { return completion(StepResponse(problem: "it has no martlet.remote.url")) }
         switch step {
         case .ping:
@@ -26,7 +29,7 @@ extension RemoteStorageService {
             let failure = "the other brokers were not frozen within \(ShardCuts.longestFreeze.milliseconds) ms"
             onAllShards(failure: failure, completion: completion) { $0.cuts.release(round) }
         case .upload:
-            upload(round, timeLimitMs: timeLimitMs, completion: completion)
+            upload(round, timeLimitMs: timeLimitMs, damaged: damaged, completion: completion)
         }
     }
 
@@ -49,7 +52,9 @@ extension RemoteStorageService {
         }
     }
 
-    private func upload(_ round: RoundID, timeLimitMs: Int64, completion: @escaping (StepResponse) -> Void) {
+    private func upload(
+        _ round: RoundID, timeLimitMs: Int64, damaged: [DamagedObject], completion: @escaping (StepResponse) -> Void
+    ) {
         peers.callAll { service in
             ShardPart(cuts: service.cuts.beginUpload(of: round), recoveryProblem: service.recoveries.problem)
         } completion: { [self] parts in
@@ -57,7 +62,8 @@ extension RemoteStorageService {
             let lostCut = parts.contains { $0.cuts == nil } ? "it no longer has the cut of this round" : nil
             let recoveryProblem = parts.lazy.compactMap(\.recoveryProblem).first
             callWorker { [image = view.image] worker, reply in
-                worker.upload(cuts, in: round, image: image, timeLimitMs: timeLimitMs, completion: reply)
+                worker.upload(
+                    cuts, in: round, image: image, damaged: damaged, timeLimitMs: timeLimitMs, completion: reply)
             } completion: { [self] (uploaded: StepResponse?) in
                 peers.callAll({ $0.cuts.endUpload(of: round) }, completion: { _ in })
                 var response = uploaded ?? StepResponse(problem: "it is stopping")

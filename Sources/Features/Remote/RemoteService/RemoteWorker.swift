@@ -23,6 +23,8 @@ final class RemoteWorker {
         /// What is wrong, as far as this broker knows. Only the driver knows about the rounds.
         var problems: [String] = []
         var hasCollectionFailed = false
+        /// See `RoundDriver.damage`.
+        var damage: [ObjectDamage] = []
     }
 
     private static let probeRetryInterval = Interval.seconds(60)
@@ -34,6 +36,7 @@ final class RemoteWorker {
     private let bucket: Bucket
     private let shards: ShardChannel
     private let links: BrokerLinks
+    private let replicaReads: ReplicaReads
     private let recoveries: LeaderRecoveries
     let reader: RemoteLogReader
     private var image = ClusterImage.empty
@@ -43,7 +46,10 @@ final class RemoteWorker {
     private let log = Logger(label: "remote")
     private var rewriteLog = LimitedLogger(Logger(label: "remote"), limit: 1)
 
-    private lazy var uploader = Uploader(bucket: bucket, logs: shards, metadata: shards) { [unowned self] key, error in
+    private lazy var uploader: Uploader = Uploader(
+        bucket: bucket, logs: shards, replicaLogs: replicaReads, metadata: shards
+    ) { [unowned self] key, error in
+        if let object = DamagedObject(partition: key, error: error) { suspect(object) }
         rewriteLog.warning(
             "records could not be uploaded a second time: a later round tries again", at: loop.now,
             metadata: ["partition": "\(image.topics.name(of: key))", "error": "\(error)"])
@@ -73,6 +79,7 @@ final class RemoteWorker {
         store = try setup.openStore(loop)
         bucket = Bucket(store, environment: EventLoopEnvironment(loop))
         links = BrokerLinks(context: context, shards: self.shards, loop: loop)
+        replicaReads = ReplicaReads(context: context, shards: self.shards, loop: loop)
         recoveries = LeaderRecoveries(bucket: bucket, metadata: self.shards)
         reader = RemoteLogReader(bucket: bucket)
         driverParts = RoundDriver.Parts(
@@ -91,6 +98,7 @@ final class RemoteWorker {
         bucket.uploadLimit.bytesPerSecond = settings[.remoteLogManagerCopyMaxBytesPerSecond]
         reader.downloadLimit.bytesPerSecond = settings[.remoteLogManagerFetchMaxBytesPerSecond]
         links.connections.update(image)
+        replicaReads.update(image)
         // The image may name another process with this broker's id.
         let isRegistered = image.brokers[context.nodeID]?.registration.incarnationId == context.incarnationID
         let isController = !image.isShared || image.controllerID == context.nodeID
@@ -98,19 +106,28 @@ final class RemoteWorker {
     }
 
     func upload(
-        _ cuts: [PartitionCut], in round: RoundID, image: ClusterImage, timeLimitMs: Int64,
+        _ cuts: [PartitionCut], in round: RoundID, image: ClusterImage, damaged: [DamagedObject], timeLimitMs: Int64,
         completion: @escaping (StepResponse) -> Void
     ) {
-        uploader.upload(cuts, in: round, image: image, timeLimitMs: timeLimitMs) { [self] result in
+        uploader.upload(cuts, in: round, image: image, damaged: damaged, timeLimitMs: timeLimitMs) { [self] result in
             var response = StepResponse(
                 cuts: cuts.map { ReportedCut(partition: $0.partition, offsets: $0.offsets) },
                 oldestRewriteRound: uploader.oldestRewriteRound)
+            response.damage = uploader.takeDamageReports()
             if case .failure(let error) = result { response.problem = "\(error)" }
             completion(response)
         }
     }
 
     func checkpoint(completion: @escaping RemoteCompletion<RoundOutcome>) { driver.checkpoint(completion: completion) }
+
+    func verify(completion: @escaping RemoteCompletion<[ObjectDamage]>) { driver.verify(completion: completion) }
+
+    /// Has an object repaired that could not be read.
+    func suspect(_ object: DamagedObject) {
+        uploader.suspect(object)
+        driver.suspect(object)
+    }
 
     func claim(completion: @escaping RemoteCompletion<StoreID>) { StoreClaim(driverParts).run(completion: completion) }
 
@@ -125,7 +142,8 @@ final class RemoteWorker {
         let problems =
             [probeProblem].compactMap { $0 } + driver.roundProblems + [driver.collectionProblem].compactMap { $0 }
         return Status(
-            statistics: bucket.statistics, problems: problems, hasCollectionFailed: driver.collectionProblem != nil)
+            statistics: bucket.statistics, problems: problems, hasCollectionFailed: driver.collectionProblem != nil,
+            damage: driver.damage)
     }
 
     /// Ends the thread. What is under way is given up, as in a crash.
@@ -160,6 +178,11 @@ final class RemoteWorker {
             log.info("the backup has begun", metadata: ["url": "\(url)", "store": "\(id)"])
         case .roundEnded(.success(let outcome)):
             log.debug("wrote a restore point", metadata: ["point": "\(outcome.point)"])
+            if let first = outcome.repaired.first {
+                log.warning(
+                    "damaged objects of the backup were uploaded again",
+                    metadata: ["count": .init(outcome.repaired.count), "first": "\(first.id.object.key)"])
+            }
             // Without a problem, a point is partial only because partitions recover, which is logged by itself.
             if outcome.point.isComplete || !outcome.problems.isEmpty {
                 reportRound(problems: outcome.point.isComplete ? [] : outcome.problems)

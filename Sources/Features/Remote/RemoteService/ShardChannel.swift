@@ -62,6 +62,13 @@ extension ShardChannel: LeaderLogs {
         }
     }
 
+    func summarize(_ partition: LedPartition, before offset: Int64, completion: @escaping RemoteCompletion<LogSummary>)
+    {
+        withLeader(of: partition, completion: completion) { hosted, reply in
+            reply(.success(LogSummary(of: hosted.log, before: offset)))
+        }
+    }
+
     func pauseCompaction(of partition: LedPartition, completion: @escaping RemoteCompletion<PartitionCut>) {
         withLeader(of: partition, completion: completion) { hosted, reply in
             hosted.backup.pauseCompaction {
@@ -120,7 +127,7 @@ final class ShardRecoveringLog: RecoveringLog {
             let common = ends.filter { hosted.recovery.hasRecords(before: $0.offset, lastEpoch: $0.lastEpoch) }
             let comparison = LogComparison(
                 commonEnd: common.map(\.offset).max(), offsets: hosted.log.localStartOffset..<hosted.log.logEndOffset,
-                isCompacted: hosted.log.isCompacted, isTiered: hosted.log.tier != nil)
+                isCompacted: hosted.log.isCompacted, isTiered: hosted.log.tier != nil && hosted.tiering.isEnabled)
             reply(.success(comparison))
         }
     }

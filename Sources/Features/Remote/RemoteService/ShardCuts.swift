@@ -130,7 +130,8 @@ extension HostedPartition {
         let end = replica.highWatermark
         return PartitionCut(
             partition: led, offsets: min(log.logStartOffset, end)..<end, size: log.size,
-            cleanedOffset: log.cleanedOffset, tiering: tieringSettings)
+            cleanedOffset: log.cleanedOffset, tiering: tieringSettings, isCompacted: log.isCompacted,
+            hasRemoteRecords: log.hasRemoteRecords)
     }
 
     /// nil unless the topic is tiered. A cut holds back acknowledgements, so it looks up nothing for the other topics.
@@ -138,6 +139,6 @@ extension HostedPartition {
         guard log.configuration.isTiered else { return nil }
         return TieringSettings(
             log.configuration, producerExpirationMs: tiering.producerExpirationMs,
-            isCopyingDisabled: tiering.isCopyingDisabled)
+            isCopyingDisabled: tiering.isCopyingDisabled, isEnabled: tiering.isEnabled)
     }
 }

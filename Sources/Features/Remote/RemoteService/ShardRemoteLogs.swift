@@ -44,9 +44,16 @@ final class ShardRemoteLogs {
         }
     }
 
+    /// Logs a failed read, and has its object repaired if that is damaged.
     private func warn(_ message: String, of hosted: HostedPartition, because error: RemoteError) {
         guard !service.hasEnded else { return }
         log.warning("\(message)", at: loop.now, metadata: ["partition": "\(hosted.id)", "error": "\(error)"])
+        guard let object = DamagedObject(partition: hosted.key, error: error) else { return }
+        service.callWorker { worker, reply in
+            worker.suspect(object)
+            reply(())
+        } completion: { (_: Void?) in
+        }
     }
 }
 
@@ -65,6 +72,19 @@ extension ShardRemoteLogs: RemoteLogs {
                 warn("a replica cannot begin where the bucket ends", of: partition, because: error)
             }
             completion(try? result.get())
+        }
+    }
+
+    func verify(
+        _ offsets: Range<Int64>, of partition: HostedPartition, pointer: RemotePointer,
+        completion: @escaping (Bool) -> Void
+    ) {
+        service.callReader { reader, reply in
+            reader.verify(offsets, of: pointer, completion: reply)
+        } completion: { [self] (result: Result<Void, RemoteError>) in
+            guard case .failure(let error) = result else { return completion(true) }
+            warn("segments stay on the disk, because the bucket's copy cannot be read", of: partition, because: error)
+            completion(false)
         }
     }
 

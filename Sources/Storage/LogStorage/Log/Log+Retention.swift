@@ -144,8 +144,11 @@ extension Log {
     /// - Parameters:
     ///   - scope: what may let a segment go.
     ///   - isDiskFull: whether a tiered log is to keep no segment that the bucket has.
+    ///   - verifiedEnd: the end of the `offsetsLeavingDisk` that have just been read from the bucket. No later segment is
+    ///     left to the bucket.
     public func enforceRetention(
-        now: WallTime, highWatermark: Int64, scope: RetentionScope = .all, isDiskFull: Bool = false
+        now: WallTime, highWatermark: Int64, scope: RetentionScope = .all, isDiskFull: Bool = false,
+        verifiedEnd: Int64 = 0
     ) -> SegmentDeletion? {
         guard failure == nil, !postponesRetention, !segments.segments.contains(where: \.isBeingNamed) else {
             return nil
@@ -157,6 +160,7 @@ extension Log {
                 segment.nextOffset <= min(highWatermark, retainedOffset ?? .max),
                 let reason = check.reason(toDelete: segment)
             else { break }
+            if reason == .localRetention, segment.nextOffset > verifiedEnd { break }
             if hasLoggedWrites, segment.nextOffset > syncedOffset {
                 requestSyncOfLoggedWrites()
                 if awaitsSync { break }

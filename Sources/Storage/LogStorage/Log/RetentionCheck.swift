@@ -30,7 +30,7 @@ struct RetentionCheck {
         hasOlderRecords = log.hasRemoteRecords
     }
 
-    /// Returns nil if the segment stays.
+    /// Returns nil if the segment stays. With `localRetention`, it also stays until the bucket's copy is verified.
     func reason(toDelete segment: Segment) -> DeletionReason? {
         if segment.nextOffset <= localStartOffset { return .startOffset }
         if PlantedBug.retentionOvertakesStart.isOn, segment.baseOffset < localStartOffset { return .startOffset }
@@ -89,7 +89,7 @@ struct RetentionCheck {
     /// 1. The bucket has a value and its tombstone. This replica has compacted its log further, and has neither.
     /// 2. The segment that had the value leaves the disk, and the one that had the tombstone stays.
     /// 3. A reader gets the value from the bucket, and never its tombstone.
-    private func isRestOfCompactedPart(_ segment: Segment) -> Bool {
+    func isRestOfCompactedPart(_ segment: Segment) -> Bool {
         hasOlderRecords && segment.baseOffset < compactedEnd
     }
 

@@ -1,3 +1,5 @@
+import MartletClocks
+
 /// The part of a tiered log that is in the bucket (KIP-405). The disk may have some of these records too.
 public struct RemoteTier: Sendable, Equatable {
     public let offsets: Range<Int64>
@@ -35,6 +37,25 @@ public struct LocalRetention: Sendable, Equatable {
 extension Log {
     /// Whether some records are only in the bucket.
     public var hasRemoteRecords: Bool { logStartOffset < localStartOffset }
+
+    /// The offsets of the next segments that leave the disk once the bucket's copy is verified; nil if there are none.
+    ///
+    /// - Parameter maximumBytes: no further segment is added after so many, unless it has to leave with the others.
+    public func offsetsLeavingDisk(
+        now: WallTime, highWatermark: Int64, isDiskFull: Bool, maximumBytes: Int64
+    ) -> Range<Int64>? {
+        var check = RetentionCheck(of: self, now: now, scope: .all, isDiskFull: isDiskFull)
+        var end = localStartOffset
+        var bytes: Int64 = 0
+        for segment in segments.segments {
+            guard segment.nextOffset <= highWatermark, check.reason(toDelete: segment) == .localRetention else { break }
+            guard bytes < maximumBytes || check.isRestOfCompactedPart(segment) else { break }
+            check.remove(segment, because: .localRetention)
+            end = segment.nextOffset
+            bytes += segment.size
+        }
+        return end > localStartOffset ? localStartOffset..<end : nil
+    }
 
     /// Tells the log what the bucket has of it. With nil, the log begins where its disk does.
     public func setTier(_ tier: RemoteTier?) {

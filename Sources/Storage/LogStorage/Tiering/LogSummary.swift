@@ -35,8 +35,50 @@ public struct LogSummary: Sendable {
     /// Forgets every producer that has no open transaction.
     public mutating func keepOnlyOpenTransactions() { producers.expire(now: .distantFuture, after: 0) }
 
+    /// Adds the producers that `keepOnlyOpenTransactions` has forgotten, from a summary that ends at the same offset.
+    public mutating func addProducers(of other: LogSummary) {
+        for (id, entry) in other.producers.entries where producers.entries[id] == nil && entry.transactionStart == nil {
+            producers.restore(entry, producerID: id)
+        }
+    }
+
+    /// Whether the batch that ends with `offset` can be of this epoch, as far as is known.
+    public func admits(_ epoch: LeaderEpoch, at offset: Int64) -> Bool { epochs.admits(epoch, at: offset) }
+
     /// Forgets the leader epochs that have no record from this offset on.
     public mutating func removeEpochs(before offset: Int64) { epochs.truncate(before: offset) }
+}
+
+extension LogSummary {
+    /// Derives the summary at a committed offset from the present state of a log, without reading batches.
+    ///
+    /// It lacks a transaction that was open at `offset` and has been committed since. It also lacks the batches that later
+    /// ones of their producers have displaced, and that are therefore not retried any more.
+    public init(of log: Log, before offset: Int64) {
+        epochs = log.epochs
+        epochs.truncate(from: offset)
+        var transactionStarts: [Int64: Int64] = [:]
+        for open in log.producers.openTransactions where open.firstOffset < offset {
+            transactionStarts[open.producerID] = open.firstOffset
+        }
+        for aborted in log.abortedTransactions(from: max(offset, log.firstSegmentOffset), to: offset) {
+            transactionStarts[aborted.producerID] = aborted.firstOffset
+        }
+        for id in Set(log.producers.entries.keys).union(transactionStarts.keys) {
+            var entry = log.producers.entries[id] ?? ProducerEntry()
+            entry.transactionStart = transactionStarts[id]
+            entry.batches = entry.batches.before(offset)
+            if entry.batches.count > 0 || entry.transactionStart != nil { producers.restore(entry, producerID: id) }
+        }
+    }
+}
+
+extension RecentBatches {
+    fileprivate func before(_ offset: Int64) -> RecentBatches {
+        var earlier = RecentBatches()
+        for index in 0..<count where self[index].lastOffset < offset { earlier.append(self[index]) }
+        return earlier
+    }
 }
 
 // MARK: - Stored form

@@ -132,7 +132,8 @@ final class PartitionOpener {
         partition.enter(.opening)
         let rules = entry.rules(logs: resources.configuration.atStart.logs)
         return LogOpening(
-            key: partition.key, id: partition.id, directory: partition.directory, configuration: rules.log,
+            key: partition.key, id: partition.id, directory: partition.directory,
+            configuration: resources.logConfiguration(of: partition.key, rules: rules),
             knowledge: partition.isNew ? .nothing : .fromStart)
     }
 

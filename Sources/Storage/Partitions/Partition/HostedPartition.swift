@@ -58,7 +58,7 @@ public final class HostedPartition {
     func applyRules(of topic: TopicEntry) {
         let before = rules.log
         rules = topic.rules(logs: resources.configuration.atStart.logs)
-        log.configure(rules.log)
+        log.configure(resources.logConfiguration(of: key, rules: rules))
         replica.minimumInSyncReplicas = rules.minimumInSyncReplicas
         if rules.log.flushMessages < before.flushMessages { resources.disk.requestSync(self) }
         if rules.log.keepsLess(than: before) || rules.log.localRetention != before.localRetention {

@@ -17,6 +17,7 @@ struct LogBeginning {
 
     /// A retention check that may have left segments for an upload, and is repeated when that has ended.
     var checkAfterUpload: RetentionScope?
+    var verification = TierVerification.State.idle
 
     init(of log: Log) {
         keptLocalStart = log.localStartOffset

@@ -164,9 +164,14 @@ public struct PartitionFollower {
     }
 
     /// Drops everything from the disk, and lets the log go on where the bucket ends. For a follower whose leader has
-    /// responded with OFFSET_MOVED_TO_TIERED_STORAGE. It fails while the follower's metadata is behind the leader's.
+    /// responded with OFFSET_MOVED_TO_TIERED_STORAGE. It fails while the follower's metadata is behind the leader's,
+    /// and while the bucket lacks records of this disk.
     public func restartAtEndOfTier(completion: @escaping (Bool) -> Void) {
         guard let tier = log.tier, tier.offsets.upperBound > log.logEndOffset else { return completion(false) }
-        PartitionTruncation(hosted, .endOfTier, resources, completion).begin()
+        // The truncation belongs to the present leader epoch, which may end during the verification.
+        let truncation = PartitionTruncation(hosted, .endOfTier, resources, completion)
+        hosted.tierVerification.verifyWholeDisk { isIntact in
+            if isIntact { truncation.begin() } else { completion(false) }
+        }
     }
 }

@@ -49,12 +49,16 @@ public struct PartitionRetention {
         let replica = hosted.replica
         let deletion = log.enforceRetention(
             now: now, highWatermark: replica.highWatermark, scope: scope,
-            isDiskFull: resources.health.isFull(hosted.directory))
+            isDiskFull: resources.health.isFull(hosted.directory), verifiedEnd: hosted.tierVerification.verifiedEnd)
         if log.awaitsSync {
             hosted.beginning.postpone(scope)
             resources.disk.requestSync(hosted)
         }
-        guard let deletion else { return }
+        if let deletion { deleteFiles(of: deletion) }
+        hosted.tierVerification.beginIfDue()
+    }
+
+    private func deleteFiles(of deletion: SegmentDeletion) {
         for segment in deletion.segments {
             resources.log.info(
                 "deleting segment",

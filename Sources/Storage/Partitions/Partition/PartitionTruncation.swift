@@ -65,6 +65,8 @@ final class PartitionTruncation {
             return
         }
         switch target {
+        // Once tiering is turned off, a replica has to get all records onto its disk.
+        case .beginning(let offset) where !hosted.tiering.isEnabled: restart(at: offset, after: nil)
         case .beginning(let offset): restart(at: offset)
         case .endOfTier: restartAtEndOfTier()
         case .repaired(let repair):

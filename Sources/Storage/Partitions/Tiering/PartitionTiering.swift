@@ -12,8 +12,8 @@ extension HostedPartition {
 
 /// Joins a partition's disk and its part of the bucket to one log (KIP-405).
 ///
-/// A partition is tiered while its topic has `remote.storage.enable` and its pointer has `isTiered`. Each replica then
-/// removes segments from its own disk, and reads the bucket by itself.
+/// A partition is tiered while its pointer has `isTiered`. Each replica then reads the bucket by itself. It removes segments
+/// from its own disk only while the topic also has `remote.storage.enable`.
 public struct PartitionTiering {
     enum BlockRead {
         /// The transactions are the aborted ones that may have records in the block, from the wanted offset on.
@@ -29,6 +29,8 @@ public struct PartitionTiering {
 
     /// `producer.id.expiration.ms`
     public var producerExpirationMs: Int64 { resources.configuration.current.logs.producerIdExpiration }
+    /// `remote.storage.enable`
+    public var isEnabled: Bool { resources.image.isTiered(hosted.topicID) }
     /// `remote.log.copy.disable`
     public var isCopyingDisabled: Bool { resources.image.isCopyingDisabled(hosted.topicID) }
 
@@ -37,8 +39,10 @@ public struct PartitionTiering {
     /// Brings the log in line with the partition's pointer and its topic's settings.
     func applyMetadata() {
         guard resources.remoteLogs != nil, !hosted.replica.isClosed else { return }
-        guard resources.image.isTiered(hosted.topicID) else { return endTiering() }
         let pointer = pointer
+        guard pointer.isTiered || log.tier != nil || log.configuration.isTiered else { return }
+        let configuration = resources.logConfiguration(of: hosted.key, rules: hosted.rules)
+        if configuration.isTiered != log.configuration.isTiered { log.configure(configuration) }
         let tier = tier(of: pointer)
         let hasChanged = tier != log.tier
         if hasChanged { setTier(tier) }
@@ -57,14 +61,12 @@ public struct PartitionTiering {
         return RemoteTier(offsets: pointer.offsets, maxTimestamp: pointer.maxTimestamp, durableEnd: durableEnd)
     }
 
-    /// The leader deletes what has left its disk, and its followers do as it does. Otherwise these records would come back
-    /// if tiering were turned on again before the next round.
-    private func endTiering() {
-        guard log.tier != nil else { return }
-        if log.hasRemoteRecords, hosted.replica.isLeader {
-            hosted.retention.raiseStart(to: log.localStartOffset) { _ in }
-        }
-        setTier(nil)
+    /// The end of the records that this replica has only in the bucket; 0 if there are none. It is nil while it may still
+    /// rise: until tiering is turned off, and while the replica is out of sync.
+    public var finalRemoteEndOffset: Int64? {
+        let inSyncReplicas = resources.image.topics[hosted.key]?.inSyncReplicas ?? []
+        guard !isEnabled, inSyncReplicas.contains(resources.environment.nodeID) else { return nil }
+        return log.hasRemoteRecords ? log.localStartOffset : 0
     }
 
     private func setTier(_ tier: RemoteTier?) {
@@ -87,6 +89,7 @@ public struct PartitionTiering {
         guard let end = log.tier?.offsets.upperBound, wanted.fetchOffset < end, log.logStartOffset < end else {
             return false
         }
+        guard log.hasRemoteRecords || isEnabled else { return false }
         let isEmpty = wanted.fetchOffset == wanted.logStartOffset
         return isEmpty || wanted.fetchOffset < log.localStartOffset
     }

@@ -1,4 +1,4 @@
-import MartletConfiguration
+import MartletBytes
 public import MartletLogStorage
 public import MartletMetadata
 
@@ -11,6 +11,11 @@ public protocol RemoteLogs: AnyObject {
     /// Downloads the summary of the records before the end of a pointer; nil if that fails.
     func downloadSummary(
         of partition: HostedPartition, at pointer: RemotePointer, completion: @escaping (LogSummary?) -> Void)
+
+    /// Downloads all that a reader of these offsets needs, and compares it with its checksums. Damage is reported for repair.
+    func verify(
+        _ offsets: Range<Int64>, of partition: HostedPartition, pointer: RemotePointer,
+        completion: @escaping (_ isIntact: Bool) -> Void)
 
     /// Searches the records of a pointer from `start` on.
     func search(
@@ -40,9 +45,23 @@ extension PartitionHost {
     /// Tells the partitions that are or were tiered about new pointers and settings.
     func updateTiers() {
         guard resources.remoteLogs != nil else { return }
-        let tiered = topics.entries.filter { $0.configuration.remoteStorageEnabled || resources.image.isTiered($0.id) }
-        for entry in tiered.sorted(by: { $0.name < $1.name }) {
-            for route in entry.partitions { route.hosted?.tiering.applyMetadata() }
+        var tiered: [HostedPartition] = []
+        topics.forEachHosted { hosted in
+            if hosted.log.configuration.isTiered || resources.image.remote[hosted.key].isTiered {
+                tiered.append(hosted)
+            }
         }
+        for hosted in tiered.sorted(by: { $0.id < $1.id }) { hosted.tiering.applyMetadata() }
+    }
+}
+
+extension PartitionResources {
+    /// The configuration of a partition's log. After tiering is turned off, the log stays tiered as long as its pointer does.
+    func logConfiguration(of partition: TopicIDPartition, rules: PartitionRules) -> LogConfiguration {
+        var configuration = rules.log
+        if !configuration.isTiered, image.remote[partition].isTiered {
+            configuration.localRetention = LocalRetention(ms: -1, bytes: -1)
+        }
+        return configuration
     }
 }

@@ -58,6 +58,7 @@ public struct ManageBackupResponse: KafkaResponse {
     public var recoveringPartitions: Int32 = 0
     public var recoveringSize: Int64 = 0
     public var problems: [String] = []
+    public var damage: [BucketDamage] = []
 
     public init() {}
 
@@ -76,6 +77,7 @@ public struct ManageBackupResponse: KafkaResponse {
         recoveringPartitions: Int32 = 0,
         recoveringSize: Int64 = 0,
         problems: [String] = [],
+        damage: [BucketDamage] = [],
     ) {
         self.errorCode = errorCode
         self.errorMessage = errorMessage
@@ -91,6 +93,7 @@ public struct ManageBackupResponse: KafkaResponse {
         self.recoveringPartitions = recoveringPartitions
         self.recoveringSize = recoveringSize
         self.problems = problems
+        self.damage = damage
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -109,7 +112,13 @@ public struct ManageBackupResponse: KafkaResponse {
         recoveringPartitions = try cursor.int32()
         recoveringSize = try cursor.int64()
         problems = try cursor.array(compact: true)
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 0: damage = try field.array(compact: true, version: version)
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -128,10 +137,65 @@ public struct ManageBackupResponse: KafkaResponse {
         writer.write(recoveringPartitions)
         writer.write(recoveringSize)
         try writer.writeArray(problems, compact: true)
-        writer.writeUnsignedVarint(0)
+        let hasDamage = !damage.isEmpty
+        writer.writeTagCount(hasDamage)
+        if hasDamage {
+            let start = writer.beginTaggedField(0)
+            try writer.writeArray(damage, compact: true, version: version)
+            writer.insertSize(at: start)
+        }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
         body(errorCode)
+    }
+
+    public struct BucketDamage: KafkaStructure {
+        public var topic: String = ""
+        public var partition: Int32 = 0
+        public var startOffset: Int64 = 0
+        public var endOffset: Int64 = 0
+        public var object: String = ""
+        public var state: Int8 = 0
+
+        public init() {}
+
+        public init(
+            topic: String = "",
+            partition: Int32 = 0,
+            startOffset: Int64 = 0,
+            endOffset: Int64 = 0,
+            object: String = "",
+            state: Int8 = 0,
+        ) {
+            self.topic = topic
+            self.partition = partition
+            self.startOffset = startOffset
+            self.endOffset = endOffset
+            self.object = object
+            self.state = state
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            topic = try cursor.string(compact: true)
+            partition = try cursor.int32()
+            startOffset = try cursor.int64()
+            endOffset = try cursor.int64()
+            object = try cursor.string(compact: true)
+            state = try cursor.int8()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(topic, compact: true)
+            writer.write(partition)
+            writer.write(startOffset)
+            writer.write(endOffset)
+            try writer.write(object, compact: true)
+            writer.write(state)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 24 }
     }
 }

@@ -15,6 +15,8 @@ public struct BackupRoundRequest: KafkaRequest {
     public var store: Int64 = 0
     public var round: Int64 = 0
     public var timeLimitMs: Int32 = 0
+    public var damagedObjects: [ObjectToRepair] = []
+    public var read: WantedRecords = WantedRecords()
 
     public init() {}
 
@@ -23,11 +25,15 @@ public struct BackupRoundRequest: KafkaRequest {
         store: Int64 = 0,
         round: Int64 = 0,
         timeLimitMs: Int32 = 0,
+        damagedObjects: [ObjectToRepair] = [],
+        read: WantedRecords = WantedRecords(),
     ) {
         self.step = step
         self.store = store
         self.round = round
         self.timeLimitMs = timeLimitMs
+        self.damagedObjects = damagedObjects
+        self.read = read
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -36,7 +42,14 @@ public struct BackupRoundRequest: KafkaRequest {
         store = try cursor.int64()
         round = try cursor.int64()
         timeLimitMs = try cursor.int32()
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 10: damagedObjects = try field.array(compact: true, version: version)
+            case 11: read = try WantedRecords(from: &field, version: version)
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -45,7 +58,103 @@ public struct BackupRoundRequest: KafkaRequest {
         writer.write(store)
         writer.write(round)
         writer.write(timeLimitMs)
-        writer.writeUnsignedVarint(0)
+        let hasDamagedObjects = !damagedObjects.isEmpty
+        let hasRead = !read.isDefault
+        writer.writeTagCount(hasDamagedObjects, hasRead)
+        if hasDamagedObjects {
+            let start = writer.beginTaggedField(10)
+            try writer.writeArray(damagedObjects, compact: true, version: version)
+            writer.insertSize(at: start)
+        }
+        if hasRead {
+            let start = writer.beginTaggedField(11)
+            try read.encode(into: &writer, version: version)
+            writer.insertSize(at: start)
+        }
+    }
+
+    public struct ObjectToRepair: KafkaStructure {
+        public var topicId: UUID = .zero
+        public var partition: Int32 = 0
+        public var store: Int64 = 0
+        public var round: Int64 = 0
+        public var random: Int64 = 0
+
+        public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partition: Int32 = 0,
+            store: Int64 = 0,
+            round: Int64 = 0,
+            random: Int64 = 0,
+        ) {
+            self.topicId = topicId
+            self.partition = partition
+            self.store = store
+            self.round = round
+            self.random = random
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            topicId = try cursor.uuid()
+            partition = try cursor.int32()
+            store = try cursor.int64()
+            round = try cursor.int64()
+            random = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(topicId)
+            writer.write(partition)
+            writer.write(store)
+            writer.write(round)
+            writer.write(random)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 45 }
+    }
+
+    public struct WantedRecords: KafkaStructure {
+        public var topicId: UUID = .zero
+        public var partition: Int32 = 0
+        public var startOffset: Int64 = 0
+        public var endOffset: Int64 = 0
+
+        public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partition: Int32 = 0,
+            startOffset: Int64 = 0,
+            endOffset: Int64 = 0,
+        ) {
+            self.topicId = topicId
+            self.partition = partition
+            self.startOffset = startOffset
+            self.endOffset = endOffset
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            topicId = try cursor.uuid()
+            partition = try cursor.int32()
+            startOffset = try cursor.int64()
+            endOffset = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(topicId)
+            writer.write(partition)
+            writer.write(startOffset)
+            writer.write(endOffset)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 37 }
+        var isDefault: Bool { !(!topicId.isZero) && !(partition != 0) && !(startOffset != 0) && !(endOffset != 0) }
     }
 }
 
@@ -59,6 +168,8 @@ public struct BackupRoundResponse: KafkaResponse {
     public var oldestRewriteRound: Int64 = -1
     public var cuts: [ReportedCut] = []
     public var retentionDefaults: [RetentionDefault] = []
+    public var damage: [ReportedDamage] = []
+    public var read: FoundRecords = FoundRecords()
 
     public init() {}
 
@@ -68,12 +179,16 @@ public struct BackupRoundResponse: KafkaResponse {
         oldestRewriteRound: Int64 = -1,
         cuts: [ReportedCut] = [],
         retentionDefaults: [RetentionDefault] = [],
+        damage: [ReportedDamage] = [],
+        read: FoundRecords = FoundRecords(),
     ) {
         self.errorCode = errorCode
         self.errorMessage = errorMessage
         self.oldestRewriteRound = oldestRewriteRound
         self.cuts = cuts
         self.retentionDefaults = retentionDefaults
+        self.damage = damage
+        self.read = read
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -85,6 +200,8 @@ public struct BackupRoundResponse: KafkaResponse {
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 0: retentionDefaults = try field.array(compact: true, version: version)
+            case 10: damage = try field.array(compact: true, version: version)
+            case 11: read = try FoundRecords(from: &field, version: version)
             default: return false
             }
             return true
@@ -98,10 +215,22 @@ public struct BackupRoundResponse: KafkaResponse {
         writer.write(oldestRewriteRound)
         try writer.writeArray(cuts, compact: true, version: version)
         let hasRetentionDefaults = !retentionDefaults.isEmpty
-        writer.writeTagCount(hasRetentionDefaults)
+        let hasDamage = !damage.isEmpty
+        let hasRead = !read.isDefault
+        writer.writeTagCount(hasRetentionDefaults, hasDamage, hasRead)
         if hasRetentionDefaults {
             let start = writer.beginTaggedField(0)
             try writer.writeArray(retentionDefaults, compact: true, version: version)
+            writer.insertSize(at: start)
+        }
+        if hasDamage {
+            let start = writer.beginTaggedField(10)
+            try writer.writeArray(damage, compact: true, version: version)
+            writer.insertSize(at: start)
+        }
+        if hasRead {
+            let start = writer.beginTaggedField(11)
+            try read.encode(into: &writer, version: version)
             writer.insertSize(at: start)
         }
     }
@@ -181,5 +310,104 @@ public struct BackupRoundResponse: KafkaResponse {
         }
 
         public static func minimumSize(version: Int16) -> Int { 3 }
+    }
+
+    public struct ReportedDamage: KafkaStructure {
+        public var topicId: UUID = .zero
+        public var partition: Int32 = 0
+        public var store: Int64 = 0
+        public var round: Int64 = 0
+        public var random: Int64 = 0
+        public var state: Int8 = 0
+        public var startOffset: Int64 = 0
+        public var endOffset: Int64 = 0
+
+        public init() {}
+
+        public init(
+            topicId: UUID = .zero,
+            partition: Int32 = 0,
+            store: Int64 = 0,
+            round: Int64 = 0,
+            random: Int64 = 0,
+            state: Int8 = 0,
+            startOffset: Int64 = 0,
+            endOffset: Int64 = 0,
+        ) {
+            self.topicId = topicId
+            self.partition = partition
+            self.store = store
+            self.round = round
+            self.random = random
+            self.state = state
+            self.startOffset = startOffset
+            self.endOffset = endOffset
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            topicId = try cursor.uuid()
+            partition = try cursor.int32()
+            store = try cursor.int64()
+            round = try cursor.int64()
+            random = try cursor.int64()
+            state = try cursor.int8()
+            startOffset = try cursor.int64()
+            endOffset = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(topicId)
+            writer.write(partition)
+            writer.write(store)
+            writer.write(round)
+            writer.write(random)
+            writer.write(state)
+            writer.write(startOffset)
+            writer.write(endOffset)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 62 }
+    }
+
+    public struct FoundRecords: KafkaStructure {
+        public var startOffset: Int64 = 0
+        public var batches: [UInt8] = []
+        public var abortedTransactions: [UInt8] = []
+        public var remoteEndOffset: Int64 = -1
+
+        public init() {}
+
+        public init(
+            startOffset: Int64 = 0,
+            batches: [UInt8] = [],
+            abortedTransactions: [UInt8] = [],
+            remoteEndOffset: Int64 = -1,
+        ) {
+            self.startOffset = startOffset
+            self.batches = batches
+            self.abortedTransactions = abortedTransactions
+            self.remoteEndOffset = remoteEndOffset
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            startOffset = try cursor.int64()
+            batches = try cursor.bytes(compact: true)
+            abortedTransactions = try cursor.bytes(compact: true)
+            remoteEndOffset = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(startOffset)
+            try writer.write(batches, compact: true)
+            try writer.write(abortedTransactions, compact: true)
+            writer.write(remoteEndOffset)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 19 }
+        var isDefault: Bool { !(startOffset != 0) && !(!batches.isEmpty) && !(!abortedTransactions.isEmpty) && !(remoteEndOffset != -1) }
     }
 }

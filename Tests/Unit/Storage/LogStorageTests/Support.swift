@@ -100,7 +100,7 @@ final class LogHarness {
     /// Confirms the segments' times first, as a partition does. Without that, an old segment may stay.
     func enforceRetention(now: WallTime, highWatermark: Int64) -> SegmentDeletion? {
         settle(log.confirmTimes(now: now))
-        return log.enforceRetention(now: now, highWatermark: highWatermark)
+        return log.enforceRetention(now: now, highWatermark: highWatermark, verifiedEnd: .max)
     }
 
     /// Runs the jobs that a question needs.

@@ -54,6 +54,27 @@ import Testing
         #expect(leader.log.logStartOffset == 10)
     }
 
+    @Test(arguments: [true, false])
+    func aSegmentStaysUntilTheCopyInTheBucketIsVerified(isDiskFull: Bool) {
+        let log = leader.log
+        let now = leader.now
+        log.setTier(tier(0..<10))
+        #expect(log.offsetsLeavingDisk(now: now, highWatermark: 10, isDiskFull: isDiskFull, maximumBytes: 1) == 0..<10)
+        #expect(log.enforceRetention(now: now, highWatermark: 10, isDiskFull: isDiskFull, verifiedEnd: 9) == nil)
+        #expect(log.enforceRetention(now: now, highWatermark: 10, isDiskFull: isDiskFull, verifiedEnd: 10) != nil)
+        #expect(log.offsetsLeavingDisk(now: now, highWatermark: 10, isDiskFull: isDiskFull, maximumBytes: 1) == nil)
+    }
+
+    @Test func aDerivedSummaryHasOnlyWhatCameBeforeItsOffset() throws {
+        try leader.append(Batch(count: 1, producer: (id: 8, epoch: 0, sequence: 0)), leaderEpoch: 2)
+        try leader.append(Batch(count: 1, producer: (id: 8, epoch: 0, sequence: 1)), leaderEpoch: 3)
+        #expect(LogSummary(of: leader.log, before: 5).producers.entries.isEmpty)
+        let summary = try #require(LogSummary.decode(LogSummary(of: leader.log, before: 11).encoded))
+        #expect(summary.firstUnstableOffset == 5)
+        #expect(summary.producers.entries[8]?.batches.last?.lastOffset == 10)
+        #expect(summary.epochs.latest?.epoch == 2)
+    }
+
     @Test func oldTimestampsInANewSegmentDoNotExpireTheTier() throws {
         let oldTier = RemoteTier(offsets: 0..<10, maxTimestamp: 5, durableEnd: 10)
         leader.log.setTier(oldTier)

@@ -72,6 +72,7 @@ extension ManageBackupResponse {
         }
         if recoveringPartitions > 0 { lines.append("recovery        \(recoveryText)") }
         lines += problems.map { "problem         \($0)" }
+        lines += damage.map { "damage          \($0.text)" }
         return lines.map { "\($0.printable)\n" }.joined()
     }
 
@@ -83,7 +84,16 @@ extension ManageBackupResponse {
             "completePointAgeMs": completePointAgeMs < 0 ? .null : .integer(completePointAgeMs),
             "size": .integer(size), "intervalMs": .integer(intervalMs), "windowMs": .integer(windowMs),
             "recoveringPartitions": .integer(recoveringPartitions), "recoveringSize": .integer(recoveringSize),
-            "problems": .array(problems.map(JSON.string)),
+            "problems": .array(problems.map(JSON.string)), "damage": .array(damage.map(\.statusJSON)),
+        ])
+    }
+}
+
+extension ManageBackupResponse.BucketDamage {
+    fileprivate var statusJSON: JSON {
+        JSON(members: [
+            "topic": .string(topic), "partition": .integer(partition), "startOffset": .integer(startOffset),
+            "endOffset": .integer(endOffset), "object": .string(object), "state": .string("\(kind)"),
         ])
     }
 }

@@ -6,12 +6,15 @@ import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletObjectStorage
 import MartletRemoteStorage
 import MartletRuntime
 
 /// ManageBackup, version 0: Martlet's own API for the commands `martlet remote`.
 enum ManageBackupHandler {
     private typealias Respond = (ManageBackupResponse) -> Void
+
+    private static let mostDamagedRanges = 1_000
 
     static func handle(_ context: RequestContext, service: RemoteStorageService) throws {
         let request = try context.decode(ManageBackupRequest.self)
@@ -34,6 +37,7 @@ enum ManageBackupHandler {
         case .describe: describe(context.shard, service: service, respond: context.respondLater())
         case .checkpoint: checkpoint(context, service: service)
         case .claim: claim(context, service: service)
+        case .verify: verify(context, service: service)
         case .enable: change(context, service: service) { $0.enableBackup() }
         case .disable: change(context, service: service) { $0.disableBackup(isForced: request.isForced) }
         }
@@ -47,6 +51,32 @@ enum ManageBackupHandler {
             response.point = outcome.point.description
             response.isPointComplete = outcome.point.isComplete
             return response
+        }
+    }
+
+    private static func verify(_ context: RequestContext, service: RemoteStorageService) {
+        respond(to: context, service: service) { worker, reply in
+            worker.verify(completion: reply)
+        } makeResponse: { [shard = context.shard] (damage: [ObjectDamage]) in
+            var response = status(shard, service: service, problems: [])
+            response.damage = ranges(of: damage, in: shard.view.image)
+            return response
+        }
+    }
+
+    private static func ranges(of damage: [ObjectDamage], in image: ClusterImage) -> [ManageBackupResponse.BucketDamage]
+    {
+        damage.prefix(mostDamagedRanges).compactMap { damage in
+            guard let topic = image.topics[damage.id.partition.topicID] else { return nil }
+            let state: BucketDamageState =
+                switch damage.state {
+                case .suspected, .repairing: .repairing
+                case .harmless, .repaired: .repaired
+                case .lost: .lost
+                }
+            return ManageBackupResponse.BucketDamage(
+                topic: topic.name, partition: damage.id.partition.partition, startOffset: damage.offsets.lowerBound,
+                endOffset: damage.offsets.upperBound, object: damage.id.object.key.description, state: state.rawValue)
         }
     }
 
@@ -101,11 +131,21 @@ enum ManageBackupHandler {
 
     private static func describe(_ shard: ShardContext, service: RemoteStorageService, respond: @escaping Respond) {
         service.callWorker { worker, reply in
-            reply(worker.status.problems)
-        } completion: { (problems: [String]?) in
-            let all = (problems ?? []) + copyingProblems(in: shard.view.image)
-            respond(status(shard, service: service, problems: all))
+            reply(worker.status)
+        } completion: { (ofWorker: RemoteWorker.Status?) in
+            let image = shard.view.image
+            let problems = (ofWorker?.problems ?? []) + copyingProblems(in: image) + tieringProblems(in: image)
+            var response = status(shard, service: service, problems: problems)
+            response.damage = ranges(of: ofWorker?.damage ?? [], in: image)
+            respond(response)
         }
+    }
+
+    private static func tieringProblems(in image: ClusterImage) -> [String] {
+        let names = image.topics.all.filter(image.isEndingTiering).map(\.name).sorted()
+        guard let first = names.first else { return [] }
+        let others = names.count > 1 ? " and \(names.count - 1) more" : ""
+        return ["tiering is turned off for \(first)\(others), but lasts until each replica's disk has the whole log"]
     }
 
     /// Restore points count as complete without the new records of such topics, so nothing else shows the gap.

@@ -5,7 +5,9 @@ import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletPartitions
 import MartletRemoteStorage
+import MartletRuntime
 
 /// BackupRound, version 0: Martlet's own API, by which the driver of a round has another broker take a step.
 enum BackupRoundHandler {
@@ -14,12 +16,14 @@ enum BackupRoundHandler {
             return context.respond(BackupRoundResponse(denial))
         }
         let request = try context.decode(BackupRoundRequest.self)
+        if request.step == ReplicaReads.step { return read(request.read, context: context, service: service) }
         guard let step = RoundStep(rawValue: request.step), request.round > 0 else {
             return context.respond(BackupRoundResponse(ControllerError(.invalidRequest, "it does not know that step")))
         }
         let round = RoundID(store: StoreID(UInt64(bitPattern: request.store)), number: request.round)
         let respond: (BackupRoundResponse) -> Void = context.respondLater()
-        service.serve(step, of: round, timeLimitMs: Int64(request.timeLimitMs)) { outcome in
+        let damaged = request.damagedObjects.map(\.id)
+        service.serve(step, of: round, timeLimitMs: Int64(request.timeLimitMs), damaged: damaged) { outcome in
             var response = BackupRoundResponse(outcome.problem.map { ControllerError(.kafkaStorageError, $0) })
             response.oldestRewriteRound = outcome.oldestRewriteRound ?? -1
             response.cuts = outcome.cuts.map { cut in
@@ -28,11 +32,33 @@ enum BackupRoundHandler {
                     leaderEpoch: cut.partition.leaderEpoch.rawValue, startOffset: cut.offsets.lowerBound,
                     endOffset: cut.offsets.upperBound)
             }
+            response.damage = outcome.damage.map { .init($0) }
             let defaults = outcome.retentionDefaults?.texts ?? [:]
             response.retentionDefaults = defaults.sorted { $0.key < $1.key }.map { name, text in
                 BackupRoundResponse.RetentionDefault(name: name, value: text)
             }
             respond(response)
+        }
+    }
+
+    private static func read(
+        _ wanted: BackupRoundRequest.WantedRecords, context: RequestContext, service: RemoteStorageService
+    ) {
+        let key = TopicIDPartition(topicID: wanted.topicId, partition: wanted.partition)
+        guard service.view.image.topics[key] != nil, wanted.startOffset >= 0, wanted.startOffset <= wanted.endOffset
+        else {
+            return context.respond(
+                BackupRoundResponse(ControllerError(.invalidRequest, "it does not know these records")))
+        }
+        let offsets = wanted.startOffset..<wanted.endOffset
+        let respond: (BackupRoundResponse) -> Void = context.respondLater()
+        service.peers.call(service.view.context.partitions.owner(of: key.topicID, key.partition)) { owner, reply in
+            owner.readDisk(of: key, offsets: offsets, completion: reply)
+        } completion: { (result: Result<ReplicaRecords, RemoteError>) in
+            switch result {
+            case .success(let records): respond(BackupRoundResponse(read: .init(records)))
+            case .failure(let error): respond(BackupRoundResponse(ControllerError(.kafkaStorageError, "\(error)")))
+            }
         }
     }
 }

@@ -7,6 +7,7 @@ import MartletRecords
 public final class Bucket {
     /// How many small requests an operation has under way at a time.
     static let parallelRequests = 32
+    private static let parallelVerifications = 8
 
     let environment: any RemoteEnvironment
     /// For records and manifests, but not for restore points.
@@ -46,6 +47,14 @@ public final class Bucket {
 
     func get(_ location: ObjectRange, completion: @escaping RemoteCompletion<[UInt8]>) {
         get(location.object.key, range: location.bytes) { completion($0.flatMap(location.verify)) }
+    }
+
+    /// Downloads parts of objects only to compare them with their checksums.
+    func verify(_ locations: [ObjectRange], completion: @escaping RemoteCompletion<Void>) {
+        let read = { [self] (location: ObjectRange, done: @escaping RemoteCompletion<Void>) in
+            get(location) { result in done(result.map { _ in }) }
+        }
+        locations.forEach(limit: Self.parallelVerifications, read, completion: completion)
     }
 
     /// Reads the batches of an extent or a block that have records within a range.
@@ -139,9 +148,17 @@ public final class Bucket {
 
     // MARK: Manifests
 
-    /// Reads a manifest or a page.
+    /// Reads a manifest or a page, from its second copy if the first one is damaged. Damage of both names the first one.
     func readManifest(at location: ObjectRange, completion: @escaping RemoteCompletion<Manifest>) {
-        get(location) { completion($0.flatMap { Manifest.decode($0, of: location.object.key) }) }
+        let decode = orFail(completion) { (bytes: [UInt8]) in
+            completion(Manifest.decode(bytes, of: location.object.key))
+        }
+        get(location) { [self] first in
+            guard first.isDamage else { return decode(first) }
+            var copy = location
+            copy.object = location.object.secondCopy
+            get(copy) { second in decode(second.isDamage ? first : second) }
+        }
     }
 
     /// Reads the extents that a page has within its entry's offsets.

@@ -57,6 +57,8 @@ struct Manifest: Sendable, Equatable {
     /// The `LogSummary` at the end of the entries, which takes less memory in its encoded form. It is empty in a page, and
     /// in a manifest of version 0.
     var encodedSummary: [UInt8] = []
+    /// Whether tiering is turned off, and `remote.log.delete.on.disable` has deleted the records that no disk had.
+    var isDeletionOnDisableApplied = false
 
     init(entries: [ManifestEntry] = []) {
         precondition(Self.areContiguous(entries), "a manifest has no hole")
@@ -111,7 +113,8 @@ struct Manifest: Sendable, Equatable {
 
 extension Manifest {
     func encoded(at level: FormatLevel) -> [UInt8] {
-        let format: ObjectFormat = level.hasVerifiedExtentAges ? .manifest : .manifestAtLevelZero
+        var format: ObjectFormat = level.hasVerifiedExtentAges ? .manifest : .manifestAtLevelZero
+        if isDeletionOnDisableApplied, level.hasDeletionOnDisable { format = .manifestAfterDisable }
         return format.encode { writer in
             writer.writeVarlong(copiedCleanedOffset)
             writer.writeVarlong(copyRound)
@@ -119,11 +122,12 @@ extension Manifest {
             for entry in entries { entry.encode(version: format.version, into: &writer) }
             writer.writeUnsignedVarint(UInt32(encodedSummary.count))
             encodedSummary.withUnsafeBytes { writer.write($0) }
+            if format.version >= 3 { writer.write(isDeletionOnDisableApplied) }
         }
     }
 
     static func decode(_ bytes: [UInt8], of key: ObjectKey) -> Result<Manifest, RemoteError> {
-        ObjectFormat.manifest.decode(bytes, of: key) { cursor, version in
+        ObjectFormat.manifestAfterDisable.decode(bytes, of: key) { cursor, version in
             var manifest = Manifest()
             manifest.copiedCleanedOffset = try cursor.naturalNumber()
             manifest.copyRound = try cursor.naturalNumber()
@@ -134,6 +138,7 @@ extension Manifest {
                 let summarySize = Int(try cursor.unsignedVarint())
                 manifest.encodedSummary = Array(try cursor.take(summarySize))
             }
+            if version >= 3 { manifest.isDeletionOnDisableApplied = try cursor.bool() }
             guard areContiguous(manifest.entries) else { throw DecodeError.invalidNumber }
             return manifest
         }

@@ -6,6 +6,8 @@ import MartletRecords
 struct ObjectFormat {
     static let identity = ObjectFormat(signature: "MRTI", version: 0)
     static let manifest = ObjectFormat(signature: "MRTM", version: 2)
+    /// It has the fields of version 2, and `Manifest.isDeletionOnDisableApplied`.
+    static let manifestAfterDisable = ObjectFormat(signature: "MRTM", version: 3)
     static let manifestAtLevelZero = ObjectFormat(signature: "MRTM", version: 1)
     static let point = ObjectFormat(signature: "MRTP", version: 1)
     static let pointWithoutDefaults = ObjectFormat(signature: "MRTP", version: 0)

@@ -32,6 +32,8 @@ final class ReferenceScan {
 
     /// Each of these may have a whole pack in memory.
     private static let parallelObjects = 8
+    /// For the manifests of one pack, and for the pages of one manifest.
+    private static let parallelManifests = 4
 
     private let bucket: Bucket
     private(set) var references: [ObjectRange: Reference] = [:]
@@ -44,7 +46,11 @@ final class ReferenceScan {
 
     init(bucket: Bucket) { self.bucket = bucket }
 
-    var objects: Set<RemoteObjectID> { Set(references.keys.map(\.object)) }
+    /// With the second copies of manifests and pages, whether these exist or not.
+    var objects: Set<RemoteObjectID> {
+        let copies = references.lazy.filter { !$0.value.isExtent }.map(\.key.object.secondCopy)
+        return Set(references.keys.map(\.object)).union(copies)
+    }
 
     /// Adds what the pointers of an image refer to. It fails only if a request does. One call may run at a time.
     ///
@@ -69,20 +75,30 @@ final class ReferenceScan {
         let key = locations[0].object.key
         bucket.get(key) { [self] result in
             if case .failure(let error) = result, !error.isDamage { return done(.failure(error)) }
-            var pages: [(page: ManifestEntry, partition: String)] = []
-            for location in locations {
-                guard let reference = references[location] else { continue }
-                switch result.flatMap({ Self.manifest(at: location, in: $0) }) {
-                case .success(let manifest):
-                    add(manifest.entries, of: reference.partition)
-                    pages += manifest.entries.filter { $0.kind == .page }.map { ($0, reference.partition) }
-                case .failure(let error) where error.isDamage:
-                    unreadable.append(reference.damage(error))
-                case .failure(let error):
-                    return done(.failure(error))
-                }
+            let read = { [self] (location: ObjectRange, done: @escaping RemoteCompletion<Void>) in
+                let manifest = result.flatMap { Self.manifest(at: location, in: $0) }
+                guard manifest.isDamage else { return add(manifest, at: location, done: done) }
+                // This also tries the second copy.
+                bucket.readManifest(at: location) { [self] in add($0, at: location, done: done) }
             }
-            pages.forEach(limit: Self.parallelObjects, readPage, completion: done)
+            locations.forEach(limit: Self.parallelManifests, read, completion: done)
+        }
+    }
+
+    private func add(
+        _ result: Result<Manifest, RemoteError>, at location: ObjectRange, done: @escaping RemoteCompletion<Void>
+    ) {
+        guard let reference = references[location] else { return done(.success(())) }
+        switch result {
+        case .success(let manifest):
+            add(manifest.entries, of: reference.partition)
+            let pages = manifest.entries.filter { $0.kind == .page }.map { (page: $0, partition: reference.partition) }
+            pages.forEach(limit: Self.parallelManifests, readPage, completion: done)
+        case .failure(let error) where error.isDamage:
+            unreadable.append(reference.damage(error))
+            done(.success(()))
+        case .failure(let error):
+            done(.failure(error))
         }
     }
 

@@ -15,6 +15,8 @@ public struct RoundOutcome: Sendable {
     let image: ClusterImage
     /// The highest fence that the next round may set.
     let fenceLimit: Int64
+    /// The damaged objects that the pointers no longer need.
+    public let repaired: [ObjectDamage]
 }
 
 /// One round, as its driver runs it:
@@ -78,8 +80,15 @@ final class Round {
             // For a broker that is alone, other registrations remain from an earlier `node.id`.
             let brokers = image.brokers.values.filter { image.isShared ? !$0.isFenced : $0.id == driver.nodeID }
             participants = brokers.sorted { $0.id < $1.id }
-            takeCut(formatLevel: image.formatLevel)
+            compareIfNeeded(image) { [self] in takeCut(formatLevel: image.formatLevel) }
         }
+    }
+
+    /// A bucket that lacks the newest point may have been set back in time.
+    private func compareIfNeeded(_ image: ClusterImage, then next: @escaping () -> Void) {
+        let newest = image.remote.store.flatMap { PointName($0.newestPoint) }
+        if let newest, !points.all.contains(newest) { driver.damage.needsComparison = true }
+        driver.damage.compareIfNeeded(image, with: bucket, completion: next)
     }
 
     // MARK: The cut
@@ -142,8 +151,11 @@ final class Round {
         let image = RestorePoint.image(atCut: imageAtCut, atEnd: imageAtEnd)
         let comparison = CutComparison(responses.flatMap(\.cuts), with: image)
         problems += comparison.problems
+        let repaired = driver.damage.apply(responses.flatMap(\.damage), image: imageAtEnd)
+        let obstacle = driver.damage.obstacleToCompletePoint
+        if let obstacle { addProblem(obstacle) }
         let name = PointName(
-            round: number, time: cutTime.timestamp, isComplete: hasOneInstant && comparison.isExact,
+            round: number, time: cutTime.timestamp, isComplete: hasOneInstant && comparison.isExact && obstacle == nil,
             floor: points.nextFloor(now: bucket.environment.expiryTime, settings: driver.settings), token: token)
         let point = RestorePoint(
             name: name, clusterID: driver.clusterID, image: image, shortfalls: comparison.shortfalls,
@@ -151,7 +163,7 @@ final class Round {
         let oldestRewriteRound = responses.compactMap(\.oldestRewriteRound).min()
         let outcome = RoundOutcome(
             point: name, problems: problems, earlierPoints: points, image: imageAtEnd,
-            fenceLimit: oldestRewriteRound ?? number)
+            fenceLimit: oldestRewriteRound ?? number, repaired: repaired)
         let written = orFail(completion) { [self] in
             driver.metadata.decide { [storeID] controller in
                 controller.notePoint(name, in: storeID)
@@ -167,11 +179,13 @@ final class Round {
     /// - Parameter next: gets the responses in the order of `participants`.
     private func askParticipants(to step: RoundStep, timeoutMs: Int64, then next: @escaping ([StepResponse]) -> Void) {
         var responses = participants.map { _ in StepResponse() }
+        let damaged = step == .upload ? driver.damage.pending : []
         let requests = WorkQueue(limit: .max)
         for (index, broker) in participants.enumerated() {
             requests.add { [self] done in
                 driver.participants.send(
-                    step, of: id, to: broker, timeLimitMs: driver.settings.uploadTimeLimitMs, timeoutMs: timeoutMs
+                    step, of: id, to: broker, timeLimitMs: driver.settings.uploadTimeLimitMs, timeoutMs: timeoutMs,
+                    damaged: damaged
                 ) { [self] response in
                     responses[index] = response
                     if let problem = response.problem { addProblem("broker \(broker.id): \(problem)") }

@@ -15,6 +15,7 @@ public final class RoundDriver {
         let bucket: Bucket
         let metadata: any MetadataChannel
         let participants: any RoundParticipants
+        let damage = KnownDamage()
 
         public init(
             nodeID: NodeID, clusterID: String, settings: BackupSettings, bucket: Bucket,
@@ -38,6 +39,10 @@ public final class RoundDriver {
     /// The longest time until the first round after a start, a change of the driver, or a round that has given no
     /// complete point. Partitions get their leaders meanwhile.
     private static let firstRoundDelay = Interval.seconds(5)
+    /// The time from the discovery of damage to the round that repairs it.
+    private static let repairDelay = Interval.seconds(1)
+    /// Each round of a verification may uncover more: a manifest, then its pages, and then their extents.
+    private static let mostVerificationRounds = 4
 
     private let parts: Parts
     private let report: (Event) -> Void
@@ -53,6 +58,8 @@ public final class RoundDriver {
     private var waitingForRound: [RemoteCompletion<RoundOutcome>] = []
     /// A new driver does not know which rewrites are under way, so its first round leaves the fence where it is.
     private var fenceLimit: Int64 = 0
+    private var isComparing = false
+    private var nextComparison = MonotonicTime.distantPast
     private var isCollecting = false
     private var nextCollection = MonotonicTime.distantPast
 
@@ -78,6 +85,8 @@ public final class RoundDriver {
         guard isDriving != wasDriving else { return }
         fenceLimit = 0
         roundProblems = []
+        parts.damage.removeAll()
+        nextComparison = .distantPast
         collectionProblem = nil
         if isDriving { scheduleRound(after: min(.milliseconds(parts.settings.intervalMs), Self.firstRoundDelay)) }
     }
@@ -138,7 +147,10 @@ public final class RoundDriver {
         case .success(let outcome):
             roundProblems = outcome.problems
             fenceLimit = outcome.fenceLimit
+            // The last collection has deleted nothing, and its problem is out of date.
+            if !outcome.repaired.isEmpty { nextCollection = .distantPast }
             collectGarbageIfDue(after: outcome)
+            compareIfDue(outcome.image)
         case .failure(let error):
             roundProblems = ["\(error)"]
         }
@@ -189,7 +201,6 @@ public final class RoundDriver {
             switch result {
             case .success(let outcome):
                 collectionProblem = outcome.damage.first.map { "the backup is damaged: \($0)" }
-                uploadAgain(outcome.damagedPartitions, to: store.id)
             case .failure(let error):
                 collectionProblem = "old objects cannot be deleted: \(error)"
             }
@@ -197,12 +208,53 @@ public final class RoundDriver {
         }
     }
 
-    /// If the decision is not stored, the next collection finds the damage again.
-    private func uploadAgain(_ partitions: [TopicIDPartition], to store: StoreID) {
-        guard !partitions.isEmpty else { return }
-        parts.metadata.decide { controller in
-            controller.resetPointers(of: partitions, in: store)
-        } completion: { _ in
+    // MARK: Damage
+
+    /// The objects of the present pointers that are lost, or are being repaired.
+    public var damage: [ObjectDamage] { parts.damage.confirmed }
+
+    /// Has a round repair an object soon, if this broker drives.
+    public func suspect(_ object: DamagedObject) {
+        guard isDriving, !parts.damage.hasPending else { return }
+        parts.damage.suspect(object)
+        scheduleRepairs()
+    }
+
+    /// Compares the bucket's listing with the pointers now, and runs the rounds that repair what is damaged.
+    ///
+    /// - Parameter completion: gets what is still damaged, and then what was repaired.
+    public func verify(completion: @escaping RemoteCompletion<[ObjectDamage]>) {
+        verify(roundsLeft: Self.mostVerificationRounds, repairedBefore: [], completion: completion)
+    }
+
+    private func verify(
+        roundsLeft: Int, repairedBefore: [ObjectDamage], completion: @escaping RemoteCompletion<[ObjectDamage]>
+    ) {
+        parts.damage.needsComparison = true
+        let ended = orFail(completion) { [self] (outcome: RoundOutcome) in
+            if let error = parts.damage.comparisonError { return completion(.failure(error)) }
+            let repaired = repairedBefore + outcome.repaired
+            guard parts.damage.obstacleToCompletePoint != nil, roundsLeft > 1 else {
+                return completion(.success(parts.damage.all(in: outcome.image) + repaired))
+            }
+            verify(roundsLeft: roundsLeft - 1, repairedBefore: repaired, completion: completion)
         }
+        checkpoint(completion: ended)
+    }
+
+    /// The regular comparison runs beside the rounds, because a listing may take longer than an interval.
+    private func compareIfDue(_ image: ClusterImage) {
+        guard !isComparing, environment.now >= nextComparison else { return }
+        isComparing = true
+        nextComparison = environment.now + .milliseconds(parts.settings.quarterWindowMs)
+        parts.damage.compare(image, with: parts.bucket) { [self] in
+            isComparing = false
+            scheduleRepairs()
+        }
+    }
+
+    private func scheduleRepairs() {
+        guard parts.damage.hasPending, waitingForRound.isEmpty else { return }
+        scheduleRound(after: min(Self.repairDelay, .milliseconds(parts.settings.intervalMs)))
     }
 }

@@ -45,6 +45,8 @@ public struct StepResponse: Sendable {
     public var cuts: [ReportedCut]
     /// After `upload`: see `Uploader.oldestRewriteRound`.
     public var oldestRewriteRound: Int64?
+    /// After `upload`: see `Uploader.takeDamageReports`.
+    public var damage: [ObjectDamage] = []
     /// After `ping`. Every broker that supports format level 1 reports them.
     public var retentionDefaults: RetentionDefaults?
 
@@ -62,7 +64,8 @@ public protocol RoundParticipants: AnyObject {
     /// - Parameters:
     ///   - timeLimitMs: how long an upload may begin new extents.
     ///   - timeoutMs: how long the response may take.
+    ///   - damaged: the objects that an upload is to repair.
     func send(
         _ step: RoundStep, of round: RoundID, to broker: BrokerImage, timeLimitMs: Int64, timeoutMs: Int64,
-        completion: @escaping (StepResponse) -> Void)
+        damaged: [DamagedObject], completion: @escaping (StepResponse) -> Void)
 }

@@ -35,6 +35,7 @@ public final class RemoteLogReader: BlockSource {
     private let downloads = WorkQueue(limit: 64)
     private let searches = WorkQueue(limit: 16)
     private let summaries = WorkQueue(limit: Bucket.parallelRequests)
+    private let verifications = WorkQueue(limit: 8)
 
     public init(bucket: Bucket) {
         self.bucket = bucket
@@ -178,6 +179,34 @@ public final class RemoteLogReader: BlockSource {
             expand(entries.deciding(offsets).filter { $0.index.abortCount > 0 }, completion: expanded)
         }
         readEntries(of: pointer, from: offsets.lowerBound, completion: read)
+    }
+}
+
+// MARK: - Verifying
+
+extension RemoteLogReader {
+    /// Reads the manifest, the pages, the blocks and the aborted transactions of those `offsets` that the pointer has.
+    /// It uses no cache, and `downloadLimit` does not apply.
+    public func verify(_ offsets: Range<Int64>, of pointer: RemotePointer, completion: @escaping RemoteCompletion<Void>)
+    {
+        guard let location = pointer.manifest else { return completion(.failure(.notIndexed)) }
+        run(in: verifications, on: pointer, completion: completion) { [self] completion in
+            let read = orFail(completion) { [self] (manifest: Manifest) in
+                verify(manifest.entries.compactMap { $0.clamped(to: offsets) }, completion: completion)
+            }
+            bucket.readManifest(at: location, completion: read)
+        }
+    }
+
+    private func verify(_ entries: [ManifestEntry], completion: @escaping RemoteCompletion<Void>) {
+        let verifyPage = { [self] (page: ManifestEntry, done: @escaping RemoteCompletion<Void>) in
+            bucket.readExtents(ofPage: page, completion: orFail(done) { [self] in verify($0, completion: done) })
+        }
+        let verified = orFail(completion) {
+            entries.filter { $0.kind == .page }.forEach(limit: 1, verifyPage, completion: completion)
+        }
+        let blocks = entries.flatMap(\.blockLocations).map(\.range)
+        bucket.verify(blocks + entries.compactMap(\.abortsLocation), completion: verified)
     }
 }
 

@@ -13,11 +13,16 @@ public struct TieringSettings: Sendable {
     var producerExpirationMs = Int64.max
     /// `remote.log.copy.disable`
     var isCopyingDisabled = false
+    /// `remote.storage.enable`. Without it, the partition stays tiered only while a replica needs the bucket.
+    var isEnabled = true
 }
 
 extension TieringSettings {
     /// - Parameter configuration: that of a tiered log.
-    public init(_ configuration: LogConfiguration, producerExpirationMs: Int64, isCopyingDisabled: Bool) {
+    public init(
+        _ configuration: LogConfiguration, producerExpirationMs: Int64, isCopyingDisabled: Bool, isEnabled: Bool
+    ) {
+        self.isEnabled = isEnabled
         if configuration.cleanupPolicy.contains(.delete) {
             retentionMs = configuration.retentionMs < 0 ? nil : configuration.retentionMs
             retentionBytes = configuration.retentionBytes < 0 ? nil : configuration.retentionBytes

@@ -101,6 +101,18 @@ struct ExtentContent {
         index.isAgeVerified = extents.allSatisfy(\.index.isAgeVerified)
     }
 
+    /// Takes over what is known of a damaged entry that had these records, and perhaps more.
+    mutating func takePlace(within entry: ManifestEntry, aborted: [AbortedTransaction]) {
+        takePlace(of: [entry], aborted: aborted)
+        // The entry's value holds only at its original end. With 0, readers also look at the aborts of later entries.
+        let hasSameEnd = offsets.upperBound == entry.offsets.upperBound && entry.lastEpoch != .unknown
+        if !hasSameEnd { index.lastStableOffset = 0 }
+        guard entry.kind == .page else { return }
+        // A page has only the age of its first extent.
+        index.retentionTimestamp = index.maxTimestamp
+        index.isAgeVerified = false
+    }
+
     private mutating func setAborts(_ aborted: [AbortedTransaction]) {
         encodedAborts = AbortedTransaction.encode(aborted)
         index.abortCount = aborted.count

@@ -21,13 +21,19 @@ public struct PartitionCut: Sendable {
     public let size: Int64
     /// Everything below this offset was compacted.
     public let cleanedOffset: Int64
-    /// Set if the topic has `remote.storage.enable`.
+    /// Set if the topic has `remote.storage.enable`, or the pointer is still tiered.
     public let tiering: TieringSettings?
+    /// See `Log.isCompacted`.
+    let isCompacted: Bool
+    /// Whether the leader's disk lacks some of the records.
+    let hasRemoteRecords: Bool
 
     public init(
         partition: LedPartition, offsets: Range<Int64>, size: Int64, cleanedOffset: Int64,
-        tiering: TieringSettings? = nil
+        tiering: TieringSettings? = nil, isCompacted: Bool = false, hasRemoteRecords: Bool = false
     ) {
+        self.isCompacted = isCompacted
+        self.hasRemoteRecords = hasRemoteRecords
         self.tiering = tiering
         self.partition = partition
         self.offsets = offsets
@@ -44,6 +50,9 @@ public protocol LeaderLogs: AnyObject {
     func read(
         _ partition: LedPartition, offsets: Range<Int64>, maximumBytes: Int,
         completion: @escaping RemoteCompletion<BackupBatches>)
+
+    /// Derives the summary at a committed offset from the log's present state: see `LogSummary.init(of:before:)`.
+    func summarize(_ partition: LedPartition, before offset: Int64, completion: @escaping RemoteCompletion<LogSummary>)
 
     /// Waits for the end of the log's compaction, and begins no other one until `resumeCompaction`.
     ///

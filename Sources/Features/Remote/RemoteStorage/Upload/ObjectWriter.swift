@@ -5,6 +5,8 @@ struct ObjectWriter {
     let bucket: Bucket
     let store: StoreID
     let round: Int64
+    /// Whether each object also gets its `secondCopy`.
+    var writesTwice = false
 
     func makeID() -> RemoteObjectID {
         RemoteObjectID(store: store, round: round, random: bucket.environment.randomNumber())
@@ -13,7 +15,14 @@ struct ObjectWriter {
     /// Uploads bytes as an object of their own.
     func write(_ bytes: [UInt8], completion: @escaping RemoteCompletion<ObjectRange>) {
         let location = ObjectRange(object: makeID(), bytes: bytes.indices, checksum: bytes.checksum)
-        bucket.put(bytes, as: location.object) { completion($0.map { location }) }
+        put(bytes, as: location.object) { completion($0.map { location }) }
+    }
+
+    fileprivate func put(_ bytes: [UInt8], as object: RemoteObjectID, completion: @escaping RemoteCompletion<Void>) {
+        let copies = writesTwice ? [object, object.secondCopy] : [object]
+        copies.forEach(
+            limit: copies.count, { copy, done in bucket.put(bytes, as: copy, completion: done) }, completion: completion
+        )
     }
 }
 
@@ -43,6 +52,6 @@ final class PackWriter {
     func flush(completion: @escaping RemoteCompletion<Void>) {
         guard !bytes.isEmpty else { return completion(.success(())) }
         let full = exchange(&object, with: writer.makeID())
-        writer.bucket.put(exchange(&bytes, with: []), as: full, completion: completion)
+        writer.put(exchange(&bytes, with: []), as: full, completion: completion)
     }
 }

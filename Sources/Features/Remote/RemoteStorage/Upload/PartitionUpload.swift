@@ -20,7 +20,14 @@ final class PartitionUpload {
     private(set) var isBusy = false
     /// Set when nothing can be appended to what the bucket has.
     var needsFullCopy = false
-    private let cut: PartitionCut
+    var damage: PartitionDamage
+    /// Whether the metadata has the new pointer.
+    var isCommitted = false
+    let cut: PartitionCut
+    /// The leader comes first.
+    let replicas: [NodeID]
+    /// Whether tiering is turned off, and the disks of all replicas are known to have the whole log.
+    private var hasTieringEnded = false
     private let store: RemoteStore
     /// That of the manifest's records, if it is newer than the one in the manifest.
     private var summary: LogSummary?
@@ -29,8 +36,10 @@ final class PartitionUpload {
     private var oldestRound: Int64
 
     /// - Parameter store: with the number of this round.
-    init(cut: PartitionCut, previous: RemotePointer, rewrite: Rewrite?, store: RemoteStore) {
+    init(cut: PartitionCut, previous: RemotePointer, rewrite: Rewrite?, store: RemoteStore, replicas: [NodeID]) {
         partition = cut.partition
+        damage = PartitionDamage(of: cut.partition.key)
+        self.replicas = replicas
         self.previous = previous
         self.rewrite = rewrite
         self.store = store
@@ -45,7 +54,7 @@ final class PartitionUpload {
     /// Whether there is anything to do. There is not if a later round has come first.
     var isDue: Bool {
         guard target.upperBound >= previous.offsets.upperBound else { return false }
-        return target != previous.offsets || rewrite != nil || isManifestOld || concernsTiering
+        return target != previous.offsets || rewrite != nil || isManifestOld || concernsTiering || !damage.isEmpty
     }
 
     /// Only the manifest shows whether retention deletes records of a tiered partition.
@@ -64,6 +73,19 @@ final class PartitionUpload {
         manifest?.removeRecords(before: target.lowerBound)
         if let rewrite { apply(rewrite) }
         needsFullCopy = manifest == nil
+        if !isEndingTiering { manifest?.isDeletionOnDisableApplied = false }
+        guard let object = previous.manifest?.object, damage.contains(object) else { return }
+        // The manifest counts as changed, so that it is written again.
+        loaded = nil
+        damage.record(needsFullCopy ? .repairing : .repaired, for: object, offsets: previous.offsets)
+    }
+
+    /// Leaves the partition out of this round.
+    func cancel() { manifest = nil }
+
+    var damageReports: [ObjectDamage] {
+        let isUnchanged = manifest != nil && !hasChanged
+        return damage.reports(isCommitted: isCommitted || isUnchanged)
     }
 
     /// A rewrite that does not fit is dropped, and a later round plans another one.
@@ -96,17 +118,49 @@ final class PartitionUpload {
     func enforceRetention(now: WallTime) -> ManifestEntry? {
         guard previous.isTiered, let manifest, let settings = cut.tiering else { return nil }
         let expiry = settings.expiry(of: manifest, now: now)
-        if let endOffset = expiry.endOffset {
-            target = endOffset..<target.upperBound
-            self.manifest?.removeRecords(before: endOffset)
-        }
+        if let endOffset = expiry.endOffset { removeRecords(before: endOffset) }
         return expiry.undecided
+    }
+
+    private func removeRecords(before offset: Int64) {
+        target = offset..<target.upperBound
+        manifest?.removeRecords(before: offset)
     }
 
     /// Puts entries in the place of those with the same offsets.
     func replaceEntries(with entries: [ManifestEntry]) {
         let isReplaced = manifest?.replaceRecords(with: entries)
         precondition(isReplaced == true, "the manifest has the offsets of these entries")
+    }
+
+    // MARK: Turning tiering on and off
+
+    var isBeginningTiering: Bool { cut.tiering?.isEnabled == true && !previous.isTiered }
+    var isEndingTiering: Bool { cut.tiering?.isEnabled == false && previous.isTiered }
+
+    /// Adds the producers that `storeSummary` has left out while the partition was not tiered. A replica that begins with
+    /// the summary would otherwise store their retries a second time.
+    ///
+    /// - Parameter ofLog: the leader's summary at the end of the manifest.
+    func addProducers(of ofLog: LogSummary) {
+        if summary == nil { summary = manifest?.summary }
+        summary?.addProducers(of: ofLog)
+    }
+
+    /// Deletes the records that no disk has, as `remote.log.delete.on.disable` says. The tiering ends if all disks have the rest.
+    ///
+    /// The deletion happens only once. Otherwise:
+    ///
+    /// 1. Broker 1 has the whole log on its disk, and broker 2 has the first half only in the bucket. Nothing is deleted.
+    /// 2. Broker 1 loses its disk. The next round deletes the first half, although the bucket has it.
+    ///
+    /// - Parameter remoteEndOffsets: for each replica, the end of the records that it has only in the bucket.
+    func endTiering(remoteEndOffsets: [Int64]) {
+        guard let lowest = remoteEndOffsets.min(), let highest = remoteEndOffsets.max() else { return }
+        let start = min(lowest, previous.offsets.upperBound)
+        if manifest?.isDeletionOnDisableApplied == false, start > target.lowerBound { removeRecords(before: start) }
+        hasTieringEnded = highest <= target.lowerBound
+        manifest?.isDeletionOnDisableApplied = !hasTieringEnded
     }
 
     // MARK: New records
@@ -179,14 +233,15 @@ final class PartitionUpload {
     /// See `RemotePointer.isTiered`. The topic may have been compacted until lately. The gaps from that time call for a
     /// full copy, and are all behind the uploads once those have reached a cut.
     private var isTiered: Bool {
-        guard cut.tiering != nil, let offsets = manifest?.offsets, !needsCopyBeforeTiering else { return false }
-        return previous.isTiered || offsets.upperBound == cut.offsets.upperBound
+        guard let offsets = manifest?.offsets else { return false }
+        if previous.isTiered { return !hasTieringEnded }
+        return isBeginningTiering && !needsCopyBeforeTiering && offsets.upperBound == cut.offsets.upperBound
     }
 
     /// Whether the bucket still has records that compaction has removed from a log that is to be tiered. Readers would get
     /// them again.
     var needsCopyBeforeTiering: Bool {
-        guard cut.tiering != nil, !previous.isTiered, let manifest else { return false }
+        guard isBeginningTiering, let manifest else { return false }
         return manifest.lacksCompaction(upTo: cut.cleanedOffset)
     }
 

@@ -7,6 +7,7 @@ import MartletMetadata
 /// A broker's uploads in one round. The steps follow each other, each for all partitions:
 ///
 /// 1. *Load* the previous manifests that are not cached, and apply retention to those of tiered partitions.
+///    Then repair damaged objects, and end the tiering where it is turned off.
 /// 2. *Upload* the new records. Partitions take turns until the time is up.
 /// 3. *Write* the pages and the new manifests.
 /// 4. *Commit* the new pointers to the metadata.
@@ -21,7 +22,12 @@ final class RoundUpload {
     private let writer: ObjectWriter
     private let formatLevel: FormatLevel
     private let deadline: MonotonicTime
+    /// Repairs and requests to replicas get half of the time, so that new records are uploaded too.
+    private let repairDeadline: MonotonicTime
     private let logs: any LeaderLogs
+    private let replicaLogs: any ReplicaLogs
+    private let rebuilder: ManifestRebuilder
+    private let manifestWriter: ObjectWriter
     private let metadata: any MetadataChannel
     private let cache: ManifestCache
     private let completion: RemoteCompletion<Void>
@@ -29,7 +35,7 @@ final class RoundUpload {
     private let recordPacks: PackWriter
     /// Manifests have packs of their own. An idle partition keeps its manifest's pack, which must not keep records.
     private let manifestPacks: PackWriter
-    private var commits: [(commit: PointerCommit, manifest: Manifest)] = []
+    private var commits: [(commit: PointerCommit, upload: PartitionUpload)] = []
     /// The first request to the bucket that has failed in step 2.
     private var failure: RemoteError?
     /// Why partitions have stopped before their cuts.
@@ -38,7 +44,7 @@ final class RoundUpload {
     /// - Parameter deadline: no further manifest is loaded and no further extent is read after this time.
     init(
         _ uploads: [PartitionUpload], writer: ObjectWriter, formatLevel: FormatLevel, deadline: MonotonicTime,
-        logs: any LeaderLogs, metadata: any MetadataChannel, cache: ManifestCache,
+        logs: any LeaderLogs, replicaLogs: any ReplicaLogs, metadata: any MetadataChannel, cache: ManifestCache,
         completion: @escaping RemoteCompletion<Void>
     ) {
         self.uploads = uploads
@@ -50,7 +56,13 @@ final class RoundUpload {
         self.cache = cache
         self.completion = completion
         recordPacks = PackWriter(writer)
-        manifestPacks = PackWriter(writer)
+        self.replicaLogs = replicaLogs
+        let now = writer.bucket.environment.now
+        repairDeadline = now + .milliseconds((deadline - now).milliseconds / 2)
+        rebuilder = ManifestRebuilder(bucket: writer.bucket, logs: logs)
+        manifestWriter = ObjectWriter(
+            bucket: writer.bucket, store: writer.store, round: writer.round, writesTwice: formatLevel.hasManifestCopies)
+        manifestPacks = PackWriter(manifestWriter)
     }
 
     private var isTimeUp: Bool { writer.bucket.environment.now >= deadline }
@@ -59,11 +71,17 @@ final class RoundUpload {
         // Otherwise the same partitions would be left out of each round whose time does not suffice.
         let first = uploads.isEmpty ? 0 : Int(writer.bucket.environment.randomNumber() % UInt64(uploads.count))
         let order = Array(uploads[first...] + uploads[..<first])
-        let loaded = orFail(completion) { [self] in uploadRecords(of: order) }
-        let prepare = { [self] (upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) in
+        let prepared = orFail(completion) { [self] in uploadRecords(of: order) }
+        let repaired = orFail(completion) { [self] in
+            order.forEach(limit: Bucket.parallelRequests, applyTieringSetting, completion: prepared)
+        }
+        let loaded = orFail(completion) { [self] in
+            order.forEach(limit: Self.parallelExtents, repair, completion: repaired)
+        }
+        let load = { [self] (upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) in
             loadManifest(of: upload, done: orFail(done) { [self] in enforceRetention(of: upload, done: done) })
         }
-        order.forEach(limit: Bucket.parallelRequests, prepare, completion: loaded)
+        order.forEach(limit: Bucket.parallelRequests, load, completion: loaded)
     }
 
     // MARK: Loading
@@ -87,11 +105,23 @@ final class RoundUpload {
                 cache.set(manifest, of: upload.partition.key, at: location)
                 upload.begin(with: manifest)
             case .failure(let error) where error.isDamage:
-                // A full copy repairs the backup, if the disk has all records.
+                upload.damage.record(.suspected, for: location.object)
+                if upload.previous.isTiered { return rebuild(location, of: upload, done: done) }
+                // The disk has all records, so a full copy repairs the backup.
                 problems.append((upload.partition.key, error))
                 upload.begin(with: nil)
             case .failure(let error):
                 return done(.failure(error))
+            }
+            done(.success(()))
+        }
+    }
+
+    private func rebuild(_ lost: ObjectRange, of upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
+        rebuilder.rebuild(lost, of: upload) { [self] result in
+            switch result {
+            case .success(let manifest): upload.begin(with: manifest)
+            case .failure(let error): problems.append((upload.partition.key, error))
             }
             done(.success(()))
         }
@@ -122,11 +152,48 @@ final class RoundUpload {
                 upload.replaceEntries(with: extents)
                 enforceRetention(of: upload, done: done)
             case .failure(let error) where error.isDamage:
+                upload.damage.record(.suspected, for: page.location.object)
                 problems.append((upload.partition.key, error))
                 done(.success(()))
             case .failure(let error):
                 done(.failure(error))
             }
+        }
+    }
+
+    private func repair(_ upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
+        ObjectRepair(of: upload, replicaLogs: replicaLogs, writer: writer, deadline: repairDeadline).run(
+            completion: done)
+    }
+
+    // MARK: Turning tiering on and off
+
+    private func applyTieringSetting(to upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
+        guard let offsets = upload.manifest?.offsets else { return done(.success(())) }
+        if upload.isEndingTiering { return endTiering(of: upload, done: done) }
+        guard upload.isBeginningTiering else { return done(.success(())) }
+        logs.summarize(upload.partition, before: offsets.upperBound) { [self] result in
+            switch result {
+            case .success(let summary):
+                upload.addProducers(of: summary)
+            case .failure(let error):
+                problems.append((upload.partition.key, error))
+                upload.cancel()
+            }
+            done(.success(()))
+        }
+    }
+
+    /// Unless all replicas say where their disks begin, a later round asks again.
+    private func endTiering(of upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
+        guard writer.bucket.environment.now < repairDeadline else { return done(.success(())) }
+        let ask = { [replicaLogs] (replica: NodeID, responded: @escaping RemoteCompletion<ReplicaRecords>) in
+            replicaLogs.read(upload.partition.key, offsets: 0..<0, on: replica, completion: responded)
+        }
+        upload.replicas.map(limit: .max, ask) { result in
+            let offsets = (try? result.get())?.compactMap(\.finalRemoteEndOffset) ?? []
+            if offsets.count == upload.replicas.count { upload.endTiering(remoteEndOffsets: offsets) }
+            done(.success(()))
         }
     }
 
@@ -206,14 +273,14 @@ final class RoundUpload {
                 upload.replaceByPage(extents, at: location)
                 writeManifest(of: upload, done: done)
             }
-            return writer.write(Manifest(entries: extents).encoded(at: formatLevel), completion: written)
+            return manifestWriter.write(Manifest(entries: extents).encoded(at: formatLevel), completion: written)
         }
         guard let manifest = upload.manifest, !manifest.entries.isEmpty else {
-            commits.append((upload.commit(manifestAt: nil), Manifest()))
+            commits.append((upload.commit(manifestAt: nil), upload))
             return done(.success(()))
         }
         manifestPacks.add(manifest.encoded(at: formatLevel)) { [self] result in
-            done(result.map { commits.append((upload.commit(manifestAt: $0), manifest)) })
+            done(result.map { commits.append((upload.commit(manifestAt: $0), upload)) })
         }
     }
 
@@ -227,7 +294,7 @@ final class RoundUpload {
     }
 
     private func commit(
-        _ group: [(commit: PointerCommit, manifest: Manifest)], done: @escaping RemoteCompletion<Void>
+        _ group: [(commit: PointerCommit, upload: PartitionUpload)], done: @escaping RemoteCompletion<Void>
     ) {
         let requested = group.map(\.commit)
         let store = writer.store
@@ -235,8 +302,9 @@ final class RoundUpload {
             controller.commitPointers(requested, in: store)
         } completion: { [self] verdicts in
             guard let verdicts else { return done(.failure(.metadataNotStored)) }
-            for ((commit, manifest), isAccepted) in zip(group, verdicts) where isAccepted {
-                cache.set(manifest, of: commit.partition, at: commit.next.manifest)
+            for ((commit, upload), isAccepted) in zip(group, verdicts) where isAccepted {
+                upload.isCommitted = true
+                cache.set(upload.manifest ?? Manifest(), of: commit.partition, at: commit.next.manifest)
             }
             done(.success(()))
         }

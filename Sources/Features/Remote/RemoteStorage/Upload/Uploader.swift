@@ -6,19 +6,25 @@ import MartletMetadata
 public final class Uploader {
     private let bucket: Bucket
     private let logs: any LeaderLogs
+    private let replicaLogs: any ReplicaLogs
     private let metadata: any MetadataChannel
     private let cache = ManifestCache()
     private let rewriter: LogRewriter
     /// nil between the rounds.
     private var running: RoundUpload?
+    /// What this broker's reads have met since the last round, and its unfinished repairs.
+    private var suspected: Set<DamagedObject> = []
+    /// For the driver: what the last round has found out, and what this broker suspects in the partitions of others.
+    private var damageReports: [ObjectDamage] = []
 
     /// - Parameter onRewriteFailure: is called when a merge or a full copy has failed. A later round repeats it.
     public init(
-        bucket: Bucket, logs: any LeaderLogs, metadata: any MetadataChannel,
+        bucket: Bucket, logs: any LeaderLogs, replicaLogs: any ReplicaLogs, metadata: any MetadataChannel,
         onRewriteFailure: @escaping (TopicIDPartition, RemoteError) -> Void
     ) {
         self.bucket = bucket
         self.logs = logs
+        self.replicaLogs = replicaLogs
         self.metadata = metadata
         rewriter = LogRewriter(logs: logs, bucket: bucket)
         rewriter.onFailure = onRewriteFailure
@@ -28,14 +34,23 @@ public final class Uploader {
     /// it. Otherwise a full copy that takes longer than a quarter window would be refused, and begin again for ever.
     public var oldestRewriteRound: Int64? { rewriter.oldestRound }
 
+    /// Has the next round repair an object, or pass it on to its partition's leader.
+    public func suspect(_ object: DamagedObject) {
+        if suspected.count < DamagedObject.mostPerRound { suspected.insert(object) }
+    }
+
+    /// Returns what the driver has to be told after an upload.
+    public func takeDamageReports() -> [ObjectDamage] { exchange(&damageReports, with: []) }
+
     /// Uploads the partitions up to their cuts, and commits their pointers.
     ///
     /// - Parameters:
     ///   - image: this broker's metadata, which may not show the round yet.
+    ///   - damaged: the objects to repair. Those of partitions without a cut are ignored.
     ///   - timeLimitMs: after this time, what has been uploaded is committed.
     ///   - completion: gets the first problem. Other partitions may have reached their cuts all the same.
     public func upload(
-        _ cuts: [PartitionCut], in round: RoundID, image: ClusterImage, timeLimitMs: Int64,
+        _ cuts: [PartitionCut], in round: RoundID, image: ClusterImage, damaged: [DamagedObject], timeLimitMs: Int64,
         completion: @escaping RemoteCompletion<Void>
     ) {
         guard running == nil else { return completion(.failure(.other("it is still uploading an earlier round"))) }
@@ -44,11 +59,15 @@ public final class Uploader {
         }
         store.round = round.number
         let backedUp = cuts.filter { image.isBackedUp($0.partition.key.topicID) }
-        let uploads = prepareUploads(of: backedUp, image: image, store: store)
+        let ownSuspects = exchange(&suspected, with: []).sorted()
+        let uploads = prepareUploads(of: backedUp, damaged: damaged + ownSuspects, image: image, store: store)
 
         let finish: RemoteCompletion<Void> = { [self] result in
             let problem = running?.problems.first
             running = nil
+            damageReports = ownSuspects.map { ObjectDamage($0, state: .suspected) } + uploads.flatMap(\.damageReports)
+            // The next round may have another driver, which a listing would not tell of a corrupt object.
+            for report in damageReports where report.state == .repairing { suspect(report.id) }
             guard case .success = result else { return completion(result) }
             beginRewrites(of: backedUp, after: uploads, store: store)
             guard let problem else { return completion(result) }
@@ -57,21 +76,28 @@ public final class Uploader {
         let upload = RoundUpload(
             uploads, writer: ObjectWriter(bucket: bucket, store: store.id, round: round.number),
             formatLevel: image.formatLevel, deadline: bucket.environment.now + .milliseconds(timeLimitMs), logs: logs,
-            metadata: metadata, cache: cache, completion: finish)
+            replicaLogs: replicaLogs, metadata: metadata, cache: cache, completion: finish)
         running = upload
         // Pointers must never refer to objects in another bucket than the one that the other brokers read.
         bucket.readIdentity(of: store.id, completion: orFail(finish) { _ in upload.run() })
     }
 
-    private func prepareUploads(of cuts: [PartitionCut], image: ClusterImage, store: RemoteStore) -> [PartitionUpload] {
+    private func prepareUploads(
+        of cuts: [PartitionCut], damaged: [DamagedObject], image: ClusterImage, store: RemoteStore
+    ) -> [PartitionUpload] {
         let led = Set(cuts.map(\.partition.key))
         cache.keep(only: led, asIn: image.remote)
         rewriter.keep(only: led)
         rewriter.currentRound = store.round
+        let damagedByPartition = Dictionary(grouping: damaged, by: \.partition)
         let uploads = cuts.map { cut in
-            PartitionUpload(
-                cut: cut, previous: image.remote[cut.partition.key],
-                rewrite: rewriter.takeFinished(for: cut, in: store), store: store)
+            let key = cut.partition.key
+            let upload = PartitionUpload(
+                cut: cut, previous: image.remote[key], rewrite: rewriter.takeFinished(for: cut, in: store),
+                store: store,
+                replicas: image.topics[key]?.replicasFromLeaderOn ?? [])
+            for id in damagedByPartition[key] ?? [] { upload.damage.record(.suspected, for: id.object) }
+            return upload
         }
         return uploads.filter(\.isDue)
     }
@@ -86,5 +112,11 @@ public final class Uploader {
             else { continue }
             rewriter.begin(plan, of: cut.partition, in: store.id)
         }
+    }
+}
+
+extension PartitionState {
+    fileprivate var replicasFromLeaderOn: [NodeID] {
+        replicas.filter { $0 == leader } + replicas.filter { $0 != leader }
     }
 }

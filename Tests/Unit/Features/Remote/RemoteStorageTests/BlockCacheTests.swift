@@ -10,12 +10,16 @@ import Testing
 /// A clock that moves only when a test says so.
 final class ManualEnvironment: RemoteEnvironment {
     private(set) var nowMs: Int64 = 0
+    private var lastNumber: UInt64 = 0
     private var timers: [(timeMs: Int64, action: () -> Void)] = []
 
     var now: MonotonicTime { MonotonicTime(milliseconds: nowMs) }
     var wallTime: WallTime { WallTime(timestamp: nowMs) }
     var expiryTime: WallTime { wallTime }
-    func randomNumber() -> UInt64 { 0 }
+    func randomNumber() -> UInt64 {
+        lastNumber += 1
+        return lastNumber
+    }
     func schedule(after wait: Interval, _ action: @escaping () -> Void) {
         timers.append((nowMs + wait.millisecondsRoundedUp, action))
     }

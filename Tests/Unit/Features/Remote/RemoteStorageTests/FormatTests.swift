@@ -102,7 +102,7 @@ import Testing
     /// A leader replaces a damaged manifest. It must not do that to one that it merely cannot read.
     @Test func aLaterVersionIsNoDamage() {
         var content = manifest.encoded(at: .newest).dropLast(4)
-        content[4] = ObjectFormat.manifest.version + 1
+        content[4] = ObjectFormat.manifestAfterDisable.version + 1
         let error = #expect(throws: RemoteError.self) { try Manifest.decode(withChecksum(content), of: key).get() }
         #expect(error?.isDamage == false)
     }

@@ -13,9 +13,26 @@ import Testing
         let cut = PartitionCut(
             partition: LedPartition(key: Samples.partition, leaderEpoch: 4), offsets: previous.offsets, size: 0,
             cleanedOffset: 0, tiering: settings)
-        let upload = PartitionUpload(cut: cut, previous: previous, rewrite: nil, store: Samples.store())
+        let upload = PartitionUpload(cut: cut, previous: previous, rewrite: nil, store: Samples.store(), replicas: [1])
         upload.begin(with: manifest)
         return upload
+    }
+
+    @Test func turningTieringOffDeletesOnceWhatNoDiskHas() throws {
+        let entry = Samples.entry(0..<10)
+        let first = upload(of: Manifest(entries: [entry]), settings: TieringSettings(isEnabled: false))
+        first.endTiering(remoteEndOffsets: [8, 3])
+        let bytes = try #require(first.manifest).encoded(at: .newest)
+        let stored = try Manifest.decode(bytes, of: entry.location.object.key).get()
+
+        func pointer(after remoteEndOffsets: [Int64]) -> RemotePointer {
+            let next = upload(of: stored, settings: TieringSettings(isEnabled: false))
+            next.endTiering(remoteEndOffsets: remoteEndOffsets)
+            return next.commit(manifestAt: entry.location).next
+        }
+        #expect(pointer(after: [8, 10]).offsets == 3..<10)
+        #expect(pointer(after: [8, 0]).isTiered)
+        #expect(!pointer(after: [0, 3]).isTiered)
     }
 
     /// A page may have an extent without timestamps that was uploaded at 9,000, and its index does not show that.
