@@ -14,6 +14,8 @@
 /// | | Brokers compare their replicas, and verify one before a reassignment only removes others. |
 /// | | The result of an election that has compared logs, in version 2 of a partition's record. |
 /// | | The lowest leader epoch of a single broker's start, in version 1 of `LeaderEpochRiseRecord`. |
+/// | | A second copy of each object with manifests or a page. |
+/// | | That `remote.log.delete.on.disable` has been applied, in version 3 of a manifest. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -38,6 +40,15 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether restore points include the brokers' defaults of retention.
     public var hasRetentionDefaults: Bool { self >= .one }
+
+    /// Whether a manifest says of each extent whether its age is verified.
+    public var hasVerifiedExtentAges: Bool { self >= .one }
+
+    /// Whether each object with manifests or a page is stored twice.
+    public var hasManifestCopies: Bool { self >= .two }
+
+    /// Whether a manifest says that `remote.log.delete.on.disable` has been applied.
+    public var hasDeletionOnDisable: Bool { self >= .two }
 
     /// Whether the state of a share partition may have a pause of more than `Int32.max` milliseconds.
     public var hasLongSharePauses: Bool { self >= .one }

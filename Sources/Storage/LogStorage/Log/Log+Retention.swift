@@ -150,8 +150,11 @@ extension Log {
     /// - Parameters:
     ///   - scope: what may let a segment go.
     ///   - isDiskFull: whether a tiered log is to keep no segment that the bucket has.
+    ///   - verifiedEnd: the end of the `offsetsLeavingDisk` that have just been read from the bucket. No later segment is
+    ///     left to the bucket.
     public func enforceRetention(
-        now: WallTime, highWatermark: Int64, scope: RetentionScope = .all, isDiskFull: Bool = false
+        now: WallTime, highWatermark: Int64, scope: RetentionScope = .all, isDiskFull: Bool = false,
+        verifiedEnd: Int64 = 0
     ) -> SegmentDeletion? {
         guard failure == nil, !postponesRetention, !segments.segments.contains(where: \.isBeingNamed) else {
             return nil
@@ -165,6 +168,7 @@ extension Log {
             else { break }
             // A restart would believe the snapshot after the segment, which lacks the same transactions.
             if reason == .localRetention, firstUndecidedOffset(from: logStartOffset) != nil { break }
+            if reason == .localRetention, segment.nextOffset > verifiedEnd { break }
             if hasLoggedWrites, segment.nextOffset > syncedOffset {
                 requestSyncOfLoggedWrites()
                 if awaitsSync { break }

@@ -35,6 +35,7 @@ public final class RemoteLogReader: BlockSource {
     private let downloads = WorkQueue(limit: 64)
     private let searches = WorkQueue(limit: 16)
     private let summaries = WorkQueue(limit: Bucket.parallelRequests)
+    private let verifications = WorkQueue(limit: 8)
 
     public init(bucket: Bucket) {
         self.bucket = bucket
@@ -190,6 +191,34 @@ public final class RemoteLogReader: BlockSource {
     }
 }
 
+// MARK: - Verifying
+
+extension RemoteLogReader {
+    /// Reads the manifest, the pages, the blocks and the aborted transactions of those `offsets` that the pointer has.
+    /// It uses no cache, and `downloadLimit` does not apply.
+    public func verify(_ offsets: Range<Int64>, of pointer: RemotePointer, completion: @escaping RemoteCompletion<Void>)
+    {
+        guard let location = pointer.manifest else { return completion(.failure(.notIndexed)) }
+        run(in: verifications, on: pointer, completion: completion) { [self] completion in
+            let read = orFail(completion) { [self] (manifest: Manifest) in
+                verify(manifest.entries.compactMap { $0.clamped(to: offsets) }, completion: completion)
+            }
+            bucket.readManifest(at: location, completion: read)
+        }
+    }
+
+    private func verify(_ entries: [ManifestEntry], completion: @escaping RemoteCompletion<Void>) {
+        let verifyPage = { [self] (page: ManifestEntry, done: @escaping RemoteCompletion<Void>) in
+            bucket.readExtents(ofPage: page, completion: orFail(done) { [self] in verify($0, completion: done) })
+        }
+        let verified = orFail(completion) {
+            entries.filter { $0.kind == .page }.forEach(limit: 1, verifyPage, completion: completion)
+        }
+        let blocks = entries.flatMap(\.blockLocations).map(\.range)
+        bucket.verify(blocks + entries.compactMap(\.abortsLocation), completion: verified)
+    }
+}
+
 // MARK: - Searching by time
 
 extension RemoteLogReader {
@@ -222,16 +251,26 @@ extension RemoteLogReader {
         }
     }
 
-    /// The largest timestamp of an entry or a block may be that of a deleted record. The search then goes on behind it.
     private func findRecord(
         within bound: TimestampBound, in pointer: RemotePointer, from start: Int64, deadline: MonotonicTime,
+        completion: @escaping SearchCompletion
+    ) {
+        let read = orFail(completion) { [self] (entries: [ManifestEntry]) in
+            findRecord(within: bound, among: entries, from: start, deadline: deadline, completion: completion)
+        }
+        readEntries(of: pointer, from: start, completion: verifyingAges(for: bound, then: read))
+    }
+
+    /// The largest timestamp of an entry or a block may be that of a deleted record. The search then goes on behind it.
+    private func findRecord(
+        within bound: TimestampBound, among entries: [ManifestEntry], from start: Int64, deadline: MonotonicTime,
         completion: @escaping SearchCompletion
     ) {
         guard bucket.environment.now < deadline else {
             return completion(.failure(.other("the search by time has timed out at offset \(start)")))
         }
         let goOn = { [self] (offset: Int64) in
-            findRecord(within: bound, in: pointer, from: offset, deadline: deadline, completion: completion)
+            findRecord(within: bound, among: entries, from: offset, deadline: deadline, completion: completion)
         }
         let searchBlock = { [self] (block: BlockLocation) in
             let read = orFail(completion) { (bytes: [UInt8]) in
@@ -240,19 +279,17 @@ extension RemoteLogReader {
             }
             readBatches(of: block, completion: read)
         }
-        let read = orFail(completion) { [self] (entries: [ManifestEntry]) in
-            guard let entry = entries.first(where: bound.mayMatch(entry:)) else { return completion(.success(nil)) }
-            let expanded = orFail(completion) { (extents: [ManifestEntry]) in
-                let blocks = extents.filter(bound.mayMatch(entry:)).flatMap(\.blockLocations)
-                guard let block = blocks.first(where: { $0.offsets.upperBound > start && bound.mayMatch(block: $0) })
-                else {
-                    return goOn(entry.offsets.upperBound)
-                }
-                searchBlock(block)
-            }
-            expand([entry], completion: verifyingAges(for: bound, then: expanded))
+        guard let entry = entries.from(start).first(where: bound.mayMatch(entry:)) else {
+            return completion(.success(nil))
         }
-        readEntries(of: pointer, from: start, completion: verifyingAges(for: bound, then: read))
+        let expanded = orFail(completion) { (extents: [ManifestEntry]) in
+            let blocks = extents.filter(bound.mayMatch(entry:)).flatMap(\.blockLocations)
+            guard let block = blocks.first(where: { $0.offsets.upperBound > start && bound.mayMatch(block: $0) }) else {
+                return goOn(entry.offsets.upperBound)
+            }
+            searchBlock(block)
+        }
+        expand([entry], completion: verifyingAges(for: bound, then: expanded))
     }
 
     /// Passes entries on with verified ages, if the search depends on these.
