@@ -28,6 +28,9 @@ public protocol ObjectStore: AnyObject {
 
     /// Deletes an object. Deleting one that does not exist is a success.
     func delete(_ key: ObjectKey, completion: @escaping (ObjectStoreResult<Void>) -> Void)
+
+    /// What the responses so far have shown about the bucket's settings.
+    var warnings: [ObjectStoreWarning] { get }
 }
 
 public typealias ObjectStoreResult<Value> = Result<Value, ObjectStoreError>
@@ -52,10 +55,13 @@ public struct ObjectPage: Sendable, Equatable {
     public var objects: [ListedObject]
     /// What names the next page; nil on the last one.
     public var continuation: String?
+    /// Whether one of the objects has to be retrieved from an archive before it can be read.
+    public var hasArchivedObjects: Bool
 
-    public init(objects: [ListedObject], continuation: String?) {
+    public init(objects: [ListedObject], continuation: String?, hasArchivedObjects: Bool = false) {
         self.objects = objects
         self.continuation = continuation
+        self.hasArchivedObjects = hasArchivedObjects
     }
 }
 
@@ -63,6 +69,8 @@ public struct ObjectPage: Sendable, Equatable {
 private let mostPages = 100_000
 
 extension ObjectStore {
+    public var warnings: [ObjectStoreWarning] { [] }
+
     /// Lists all objects below a prefix, in any order. If any page fails, the whole listing fails.
     ///
     /// An object that is written or deleted meanwhile may be listed or not.

@@ -23,12 +23,14 @@ public enum ObjectStoreError: Error, Sendable, Equatable {
     case clockSkew
     /// The server's certificate has failed verification.
     case untrustedCertificate(String)
+    /// The server accepts uploads without confirming the requested encryption. The object may exist in plain form.
+    case notEncrypted
     /// The server has refused the request for another reason, and has not carried it out.
     case refused(String)
     /// The response is not one of S3. What the server has done is unknown.
     case unexpectedResponse(String)
 
-    /// Whether a write or a deletion may have taken effect in spite of this error.
+    /// Whether the server has left it open if a write or a deletion takes effect.
     public var leavesOutcomeUnknown: Bool {
         switch self {
         case .unavailable, .unexpectedResponse: true
@@ -50,6 +52,7 @@ extension ObjectStoreError: CustomStringConvertible {
         case .accessDenied(let reason): "permission is denied: \(reason)"
         case .clockSkew: "the clocks of this machine and of the server differ too much"
         case .untrustedCertificate(let reason): "the server's certificate is not trusted: \(reason)"
+        case .notEncrypted: "the server does not confirm the requested encryption"
         case .refused(let reason): "the server has refused the request: \(reason)"
         case .unexpectedResponse(let reason): "the server does not respond as S3 does: \(reason)"
         }

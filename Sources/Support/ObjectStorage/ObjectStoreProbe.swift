@@ -138,13 +138,13 @@ public final class ObjectStoreProbe {
         switch failure.step {
         case .findBucket:
             endAttempt(with: failure)
-        case .write where !failure.error.leavesOutcomeUnknown:
-            endAttempt(with: failure)
-        case .write:
+        case .write where failure.error.leavesOutcomeUnknown:
             // The write may arrive after the deletion, so even a successful deletion proves nothing.
             leftovers.append(sample.key)
             store.delete(sample.key) { [self] _ in endAttempt(with: failure) }
-        case .read, .readRange, .list, .delete:
+        case .write where failure.error != .notEncrypted:
+            endAttempt(with: failure)
+        case .write, .read, .readRange, .list, .delete:
             store.delete(sample.key) { [self] result in
                 if case .failure = result { leftovers.append(sample.key) }
                 endAttempt(with: failure)

@@ -26,6 +26,9 @@ package struct RemoteSetup: Sendable {
         } catch {
             throw StartupError(.configuration, "martlet.remote.url: \(error)")
         }
+        if case .directory = url, S3Options(values).encryption != nil {
+            throw StartupError(.configuration, "martlet.remote.encryption needs s3://: a directory is not encrypted")
+        }
         settings = BackupSettings(
             url: url.description, intervalMs: values[.remoteIntervalMs], windowMs: values[.remoteRestoreWindowMs])
         isSimulated = context.makeObjectStore != nil

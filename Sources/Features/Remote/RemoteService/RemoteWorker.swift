@@ -124,8 +124,9 @@ final class RemoteWorker {
     var status: Status {
         let problems =
             [probeProblem].compactMap { $0 } + driver.roundProblems + [driver.collectionProblem].compactMap { $0 }
+        let warnings = store.warnings.map(\.description)
         return Status(
-            statistics: bucket.statistics, problems: problems, hasCollectionFailed: driver.collectionProblem != nil)
+            statistics: bucket.statistics, problems: problems + warnings, hasCollectionFailed: driver.collectionProblem != nil)
     }
 
     /// Ends the thread. What is under way is given up, as in a crash.

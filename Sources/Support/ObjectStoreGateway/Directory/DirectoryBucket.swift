@@ -13,6 +13,8 @@ import MartletObjectStorage
 struct DirectoryBucket: Sendable {
     /// An upload that is this many milliseconds old belongs to a process that has crashed.
     static let abandonedUploadAge: Int64 = 24 * 3_600_000
+    /// An empty file in the marker, because `rclone` and `aws s3 sync` do not copy an empty folder.
+    private static let placeholder = "keep"
 
     let fileSystem: any FileSystem
     let root: String
@@ -29,6 +31,7 @@ struct DirectoryBucket: Sendable {
             do throws(FileError) {
                 let file = try fileSystem.open(upload, .createPrivate)
                 try removeUploads(abandonedBefore: upload)
+                if !key.isBelow(ObjectStoreProbe.prefix) { createPlaceholder() }
                 try file.writeAll(bytes, at: 0)
                 try file.sync()
                 try fileSystem.createDirectory(folder(of: key))
@@ -118,11 +121,16 @@ struct DirectoryBucket: Sendable {
         }
     }
 
+    /// Creating it fails if it exists. After any other failure, the next upload tries again.
+    private func createPlaceholder() {
+        _ = try? fileSystem.open("\(uploadFolder)/\(Self.placeholder)", .createPrivate)
+    }
+
     /// Removes the uploads that crashes have left. Their age is measured against the new upload's time, so that both
     /// times come from the file server's clock.
     private func removeUploads(abandonedBefore newUpload: String) throws(FileError) {
         guard let now = try fileSystem.status(newUpload)?.modified else { return }
-        for name in try fileSystem.list(uploadFolder) {
+        for name in try fileSystem.list(uploadFolder) where name != Self.placeholder {
             let upload = "\(uploadFolder)/\(name)"
             guard let status = try? fileSystem.status(upload), now - status.modified > Self.abandonedUploadAge else {
                 continue
@@ -150,6 +158,7 @@ struct DirectoryBucket: Sendable {
         do {
             return try body()
         } catch {
+            if error.isOutOfSpace { throw .refused("\(error)") }
             throw error.isForbidden ? .accessDenied("\(error)") : .unavailable("\(error)")
         }
     }

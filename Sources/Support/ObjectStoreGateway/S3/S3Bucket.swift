@@ -12,7 +12,7 @@ struct S3Bucket: Sendable {
     let endpoint: HTTPEndpoint
     /// The most objects in a page of a listing. S3 allows no more than 1,000.
     var pageSize = 1_000
-    private let encryption: S3Options.Encryption?
+    let encryption: S3Options.Encryption?
     private let kmsKeyID: String?
 
     init(location: S3Location, options: S3Options, aws: AWSConfiguration) throws(ObjectStoreSetupError) {

@@ -10,11 +10,16 @@ import MartletTextFormats
 enum S3Response {
     /// Real continuation tokens have some hundred bytes.
     private static let longestToken = 4_096
+    private static let archiveClasses: Set<String> = ["GLACIER", "DEEP_ARCHIVE"]
 
-    static func ofPut(_ response: HTTPClientResponse) throws(ObjectStoreError) {
+    /// - Parameter encryption: the requested one. A server that has applied it repeats it.
+    static func ofPut(_ response: HTTPClientResponse, encryption: S3Options.Encryption? = nil) throws(ObjectStoreError) {
         guard response.status == 200 else { throw errorAboutBucket(in: response) }
         guard response.headers["etag"] != nil, response.body.isEmpty else {
             throw .unexpectedResponse("the response to an upload has a body, or no ETag")
+        }
+        if let encryption, response.headers["x-amz-server-side-encryption"] != encryption.rawValue {
+            throw .notEncrypted
         }
     }
 
@@ -57,6 +62,7 @@ enum S3Response {
             throw .unexpectedResponse("the listing does not have as many entries as it says")
         }
         var objects: [ListedObject] = []
+        var hasArchivedObjects = false
         for entry in entries {
             guard let fullName = entry["Key"].map(name), let size = Int(entry["Size"]?.text ?? ""), size >= 0 else {
                 throw .unexpectedResponse("an entry of the listing lacks its key or its size")
@@ -68,8 +74,9 @@ enum S3Response {
             guard let key = ObjectKey(validating: relativeName) else { continue }
             let lastModified = entry["LastModified"].flatMap { Instant.milliseconds($0.text) }
             objects.append(ListedObject(key: key, size: size, lastModified: lastModified))
+            if archiveClasses.contains(entry["StorageClass"]?.text ?? "") { hasArchivedObjects = true }
         }
-        return ObjectPage(objects: objects, continuation: try continuation(of: result))
+        return ObjectPage(objects: objects, continuation: try continuation(of: result), hasArchivedObjects: hasArchivedObjects)
     }
 
     /// A listing ends only where it says so. A server that knows only the first version of ListObjects cuts it off

@@ -1,6 +1,8 @@
+import MartletCryptography
 import MartletHTTPClient
 public import MartletObjectStorage
 public import MartletRuntime
+import MartletTextFormats
 
 /// A bucket of Amazon S3, or of a compatible server. It belongs to the thread of its event loop.
 public final class S3Store: ObjectStore {
@@ -11,7 +13,11 @@ public final class S3Store: ObjectStore {
     private let credentialSource: CredentialSource
     private let credentials: CredentialCache
     private let transport: AWSTransport
+    private var observations = S3Observations()
+    /// Whether the last upload that the server has accepted had the requested encryption.
+    private var isEncryptionConfirmed = false
 
+    public var warnings: [ObjectStoreWarning] { observations.warnings }
     /// The URL to which requests go, with the bucket's name.
     public var endpoint: String { "\(bucket.endpoint)" }
     public var region: String { bucket.region }
@@ -43,11 +49,41 @@ public final class S3Store: ObjectStore {
         credentials = CredentialCache(now: { eventLoop.wallTime }, fetch: fetcher.fetch)
     }
 
+    /// Only the response to an upload shows whether the server encrypts, and by then it has the bytes. So an empty object
+    /// goes first, until the server has confirmed the encryption.
     public func put(_ bytes: [UInt8], at key: ObjectKey, completion: @escaping (ObjectStoreResult<Void>) -> Void) {
+        let needsSample = bucket.encryption != nil && !isEncryptionConfirmed && !key.isBelow(ObjectStoreProbe.prefix)
+        guard needsSample else { return upload(bytes, at: key, completion: completion) }
+        uploadSample { [self] result in
+            guard case .success = result else { return completion(result) }
+            upload(bytes, at: key, completion: completion)
+        }
+    }
+
+    private func uploadSample(completion: @escaping (ObjectStoreResult<Void>) -> Void) {
+        let name = Hexadecimal.encode([UInt8].secureRandom(count: 16))
+        let key = ObjectKey("\(ObjectStoreProbe.prefix)/\(name)")
+        upload([], at: key) { [self] result in
+            delete(key) { _ in completion(result) }
+        }
+    }
+
+    private func upload(_ bytes: [UInt8], at key: ObjectKey, completion: @escaping (ObjectStoreResult<Void>) -> Void) {
         let bucket = bucket
         transport.runBlocking({ bucket.putRequest(bytes, at: key) }) { [self] request in
-            send(request, body: bytes, reading: S3Response.ofPut, completion: completion)
+            send(request, body: bytes, reading: readUpload, completion: completion)
         }
+    }
+
+    private func readUpload(_ response: HTTPClientResponse) throws(ObjectStoreError) {
+        do {
+            try S3Response.ofPut(response, encryption: bucket.encryption)
+        } catch {
+            if error == .notEncrypted { isEncryptionConfirmed = false }
+            throw error
+        }
+        isEncryptionConfirmed = true
+        observations.add(upload: response)
     }
 
     public func get(_ key: ObjectKey, range: Range<Int>?, completion: @escaping (ObjectStoreResult<[UInt8]>) -> Void) {
@@ -63,13 +99,20 @@ public final class S3Store: ObjectStore {
         let storePrefix = bucket.location.prefix
         send(
             bucket.listRequest(below: prefix, continuation: continuation),
-            reading: { response throws(ObjectStoreError) in
-                try S3Response.ofList(response, below: prefix, storePrefix: storePrefix)
+            reading: { [self] response throws(ObjectStoreError) in
+                let page = try S3Response.ofList(response, below: prefix, storePrefix: storePrefix)
+                observations.add(page, below: prefix, isFirst: continuation == nil)
+                return page
             }, completion: completion)
     }
 
     public func delete(_ key: ObjectKey, completion: @escaping (ObjectStoreResult<Void>) -> Void) {
-        send(bucket.deleteRequest(key), reading: S3Response.ofDelete, completion: completion)
+        send(bucket.deleteRequest(key), reading: readDeletion, completion: completion)
+    }
+
+    private func readDeletion(_ response: HTTPClientResponse) throws(ObjectStoreError) {
+        try S3Response.ofDelete(response)
+        observations.add(deletion: response)
     }
 
     private func send<Value>(

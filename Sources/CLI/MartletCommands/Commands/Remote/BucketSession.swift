@@ -1,4 +1,5 @@
 import MartletArgumentParsing
+import MartletCommandSession
 import MartletMetadata
 import MartletObjectStorage
 import MartletObjectStoreGateway
@@ -39,10 +40,11 @@ extension PointName: ExpressibleByArgument {
 }
 
 /// Runs one operation on a store after the other, and blocks until each has ended.
-struct BucketSession {
+final class BucketSession {
     private let options: StoreOptions
     private let defaults: S3Options
     private let pool: BlockingPool
+    private var shownWarnings: Set<ObjectStoreWarning> = []
 
     /// - Parameter defaults: for the options of a bucket that are not given.
     init(_ options: StoreOptions, defaults: S3Options = S3Options()) throws {
@@ -55,7 +57,17 @@ struct BucketSession {
     func run<Value>(_ operation: (Bucket, _ completion: @escaping RemoteCompletion<Value>) -> Void) throws -> Value {
         try runEventLoop { eventLoop, finish in
             let store = try options.bucket.open(options.url, defaults: defaults, eventLoop: eventLoop, pool: pool)
-            operation(Bucket(store, environment: EventLoopEnvironment(eventLoop))) { finish($0.mapError { $0 }) }
+            operation(Bucket(store, environment: EventLoopEnvironment(eventLoop))) { [self] result in
+                show(store.warnings)
+                finish(result.mapError { $0 })
+            }
+        }
+    }
+
+    private func show(_ warnings: [ObjectStoreWarning]) {
+        for warning in warnings where !shownWarnings.contains(warning) {
+            shownWarnings.insert(warning)
+            Terminal.current().writeError("warning: \(warning)\n")
         }
     }
 

@@ -24,6 +24,7 @@ struct ProbeReport {
             lines.append("\(style.red("failed"))  \(failure.step.title): \("\(failure.error)".printable)")
             if let advice = advice(for: failure) { lines += ["", advice] }
         }
+        if !warnings.isEmpty { lines += [""] + warnings.map { "warning: \($0)" } }
         if !outcome.leftovers.isEmpty {
             lines += ["", "These objects of the check may remain. You can delete them:"]
             lines += outcome.leftovers.map { "  \(url(of: $0))" }
@@ -45,9 +46,12 @@ struct ProbeReport {
             "credentials": bucket.map { .string($0.credentialOrigin) },
             "passed": .array(passedSteps.map { .string("\($0)") }),
             "failure": failure ?? .null,
+            "warnings": .array(warnings.map(JSON.string)),
             "leftovers": .array(outcome.leftovers.map { .string(url(of: $0)) }),
         ])
     }
+
+    private var warnings: [String] { bucket?.warnings.map(\.description) ?? [] }
 
     private var passedSteps: [ObjectStoreProbe.Step] {
         ObjectStoreProbe.Step.allCases.prefix { $0 != outcome.failure?.step }
@@ -66,6 +70,11 @@ struct ProbeReport {
             "Mount its file system. If the store is new, create it: mkdir -p \(path.shellWord)/\(DirectoryStore.marker)"
         case (.s3(let location), .noSuchBucket):
             "Create the bucket \(location.bucket), or correct its name."
+        case (.s3, .notEncrypted):
+            "Set up encryption on the server. To do without it, leave out --encryption and martlet.remote.encryption."
+        case (.s3, .accessDenied(let reason)) where reason.contains("quota"):
+            // Garage 2.2.0 reports a full bucket as AccessDenied.
+            "Raise the bucket's quota."
         case (.s3, .accessDenied(let reason)) where reason.contains("kms:"):
             "Allow kms:GenerateDataKey and kms:Decrypt on the key that encrypts the bucket's objects."
         case (.s3(let location), .accessDenied):
