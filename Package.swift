@@ -327,7 +327,8 @@ let featuresTargets: [Target] = [
             "Metadata", "ObjectStorage", "Records",
         ], release: .size),
     tests(
-        "Features/Remote/RemoteStorage", ["Bytes", "LogStorage", "MartletConfiguration", "Metadata", "ObjectStorage"]),
+        "Features/Remote/RemoteStorage",
+        ["BucketModels", "Bytes", "LogStorage", "MartletConfiguration", "Metadata", "ModelSupport", "ObjectStorage"]),
     library(
         "Features/Remote/RemoteService",
         [

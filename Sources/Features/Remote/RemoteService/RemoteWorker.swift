@@ -126,7 +126,8 @@ final class RemoteWorker {
             [probeProblem].compactMap { $0 } + driver.roundProblems + [driver.collectionProblem].compactMap { $0 }
         let warnings = store.warnings.map(\.description)
         return Status(
-            statistics: bucket.statistics, problems: problems + warnings, hasCollectionFailed: driver.collectionProblem != nil)
+            statistics: bucket.statistics, problems: problems + warnings,
+            hasCollectionFailed: driver.collectionProblem != nil)
     }
 
     /// Ends the thread. What is under way is given up, as in a crash.

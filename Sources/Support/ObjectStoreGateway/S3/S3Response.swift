@@ -13,7 +13,8 @@ enum S3Response {
     private static let archiveClasses: Set<String> = ["GLACIER", "DEEP_ARCHIVE"]
 
     /// - Parameter encryption: the requested one. A server that has applied it repeats it.
-    static func ofPut(_ response: HTTPClientResponse, encryption: S3Options.Encryption? = nil) throws(ObjectStoreError) {
+    static func ofPut(_ response: HTTPClientResponse, encryption: S3Options.Encryption? = nil) throws(ObjectStoreError)
+    {
         guard response.status == 200 else { throw errorAboutBucket(in: response) }
         guard response.headers["etag"] != nil, response.body.isEmpty else {
             throw .unexpectedResponse("the response to an upload has a body, or no ETag")
@@ -76,7 +77,8 @@ enum S3Response {
             objects.append(ListedObject(key: key, size: size, lastModified: lastModified))
             if archiveClasses.contains(entry["StorageClass"]?.text ?? "") { hasArchivedObjects = true }
         }
-        return ObjectPage(objects: objects, continuation: try continuation(of: result), hasArchivedObjects: hasArchivedObjects)
+        return ObjectPage(
+            objects: objects, continuation: try continuation(of: result), hasArchivedObjects: hasArchivedObjects)
     }
 
     /// A listing ends only where it says so. A server that knows only the first version of ListObjects cuts it off

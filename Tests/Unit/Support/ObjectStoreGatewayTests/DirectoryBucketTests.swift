@@ -71,7 +71,7 @@ import Testing
         _ = try disk.open("/bucket/.martlet-store/under-way", .createPrivate)
         disk.now += 1
         try bucket(on: disk).put(content, at: key, uploadName: "new")
-        #expect(try disk.list("/bucket/.martlet-store") == ["under-way"])
+        #expect(try disk.list("/bucket/.martlet-store") == ["keep", "under-way"])
     }
 
     @Test func aBareMountPointIsNoEmptyStore() throws {

@@ -42,6 +42,41 @@ import Testing
         #expect(try page(in: response(200, Self.listing)) == expected)
     }
 
+    @Test func onlyTheRequestedEncryptionCounts() throws {
+        let plain = response(200, headers: ["etag": "1"])
+        let encrypted = response(200, headers: ["etag": "1", "x-amz-server-side-encryption": "AES256"])
+        try S3Response.ofPut(encrypted, encryption: .s3Managed)
+        try S3Response.ofPut(encrypted, encryption: nil)
+        #expect(throws: ObjectStoreError.notEncrypted) { try S3Response.ofPut(plain, encryption: .s3Managed) }
+        #expect(throws: ObjectStoreError.notEncrypted) { try S3Response.ofPut(encrypted, encryption: .kms) }
+    }
+
+    @Test func onlyADeleteMarkerWithAVersionShowsVersioning() {
+        var seen = S3Observations()
+        seen.add(upload: response(200, headers: ["x-amz-version-id": "1"]))
+        seen.add(deletion: response(204, headers: ["x-amz-version-id": "null", "x-amz-delete-marker": "true"]))
+        #expect(seen.warnings.isEmpty)
+        seen.add(deletion: response(204, headers: ["x-amz-version-id": "2", "x-amz-delete-marker": "true"]))
+        seen.add(deletion: response(204))
+        #expect(seen.warnings == [.keepsVersions])
+        seen.add(upload: response(200))
+        #expect(seen.warnings.isEmpty)
+    }
+
+    @Test func warningsOfLifecycleRulesEndWithTheirCause() throws {
+        let plain = try page(in: response(200, Self.listing))
+        let archived = Self.listing.replacing("<Owner>", with: "<StorageClass>GLACIER</StorageClass><Owner>")
+        var seen = S3Observations()
+        seen.add(upload: response(200, headers: ["x-amz-expiration": "rule-id=\"old\""]))
+        seen.add(try page(in: response(200, archived)), below: ObjectKey("data"), isFirst: true)
+        seen.add(plain, below: ObjectKey("data"), isFirst: false)
+        seen.add(plain, below: ObjectKey("points"), isFirst: true)
+        #expect(seen.warnings == [.expiresObjects, .hasArchivedObjects])
+        seen.add(upload: response(200))
+        seen.add(plain, below: ObjectKey("data"), isFirst: true)
+        #expect(seen.warnings.isEmpty)
+    }
+
     @Test func aListingThatIsCutOffAnywhereFails() {
         for length in 0..<Self.listing.count {
             expectUnexpected { try page(in: response(200, String(Self.listing.prefix(length)))) }

@@ -15,6 +15,8 @@ struct RemoteCheckpointCommand: ParsableCommand {
                 The point has all records that were committed when the command began. A round may give only a partial \
                 point, for example while a partition has no leader, or while the first upload is under way. The command \
                 then runs further rounds until its time is up, and ends with status 1 if none was complete.
+
+                A point counts only if the bucket has all objects that it needs, including those of earlier rounds.
                 """,
             examples: [Example("before a risky change", "martlet remote checkpoint")],
             seeAlso: ["martlet remote status", "martlet remote restore"])
@@ -41,7 +43,8 @@ struct RemoteCheckpointCommand: ParsableCommand {
             let wait = Self.backoff.wait(afterFailures: attempt)
             guard session.eventLoop.now + wait < deadline else {
                 let reasons = status.problems + (status.recoveringPartitions > 0 ? [status.recoveryText] : [])
-                return session.refuse("the restore point is partial: \(reasons.joined(separator: "; "))", nil)
+                return session.refuse(
+                    "the restore point is partial or damaged: \(reasons.joined(separator: "; "))", nil)
             }
             session.eventLoop.schedule(after: wait) {
                 runRound(session, deadline: deadline, attempt: attempt + 1)

@@ -20,7 +20,7 @@ struct RemotePointsCommand: ParsableCommand {
             ], seeAlso: ["martlet remote restore", "martlet remote verify"])
     }
 
-    @Flag(help: "List every point that can be restored.")
+    @Flag(help: "List every point, including the expired ones that a copy of the store has kept.")
     var all = false
     @OptionGroup var options: StoreOptions
     @OptionGroup var output: OutputOptions
@@ -30,7 +30,9 @@ struct RemotePointsCommand: ParsableCommand {
         let stores = try session.listStores().map { identity in
             let points: PointList = try session.run { $0.listPoints(of: identity.id, completion: $1) }
             let borrowers: [StoreID] = try session.run { $0.listBorrowers(of: identity.id, completion: $1) }
-            return Store(identity: identity, points: points.retained, pinnedBy: borrowers.map(\.description).sorted())
+            return Store(
+                identity: identity, points: points.retained, expiredPoints: points.expired,
+                pinnedBy: borrowers.map(\.description).sorted())
         }
         let text = output.json ? stores.map { "\($0.json)\n" }.joined() : all ? pointTable(stores) : storeTable(stores)
         let status = Terminal.current().show(text)
@@ -40,11 +42,12 @@ struct RemotePointsCommand: ParsableCommand {
     private struct Store {
         let identity: StoreIdentity
         let points: [PointName]
+        let expiredPoints: [PointName]
         /// The stores that were restored from this one, and still need its objects.
         let pinnedBy: [String]
 
         var json: JSON {
-            let rows = points.map { point in
+            let row = { (point: PointName) in
                 JSON(members: [
                     "name": .string("\(point)"), "time": .integer(point.time), "isComplete": .bool(point.isComplete),
                 ])
@@ -53,7 +56,8 @@ struct RemotePointsCommand: ParsableCommand {
                 "store": .string("\(identity.id)"),
                 "clusterId": identity.clusterID.isEmpty ? .null : .string(identity.clusterID),
                 "restoredFrom": identity.lender.map { .string("\($0)") } ?? .null,
-                "pinnedBy": .array(pinnedBy.map(JSON.string)), "points": .array(rows),
+                "pinnedBy": .array(pinnedBy.map(JSON.string)), "points": .array(points.map(row)),
+                "expiredPoints": .array(expiredPoints.map(row)),
             ])
         }
     }
@@ -77,8 +81,9 @@ struct RemotePointsCommand: ParsableCommand {
     private func pointTable(_ stores: [Store]) -> String {
         var table = TextTable(["store", "time", "kind", "point"])
         for store in stores {
-            for point in store.points {
-                let kind = point.isComplete ? "complete" : "partial"
+            for (index, point) in (store.expiredPoints + store.points).enumerated() {
+                var kind = point.isComplete ? "complete" : "partial"
+                if index < store.expiredPoints.count { kind += ", expired" }
                 table.append(["\(store.identity.id)", Instant.text(point.time), kind, "\(point)"])
             }
         }

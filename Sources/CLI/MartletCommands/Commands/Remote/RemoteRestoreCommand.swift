@@ -53,7 +53,10 @@ struct RemoteRestoreCommand: ParsableCommand {
     @Flag(
         help: "Also take a point with missing objects. Their partitions do not serve until you give up their records.")
     var allowDamage = false
-    @Flag(help: "Write nothing to the bucket, because it is a read-only copy. No cluster may delete from it meanwhile.")
+    @Flag(
+        help:
+            "For a copy of the bucket: write nothing, and also take expired points. Nobody may delete from it meanwhile."
+    )
     var noPin = false
     @Flag(help: "Turn off the retention of topics with expired records, and extend that of offsets by the point's age.")
     var keepExpired = false
@@ -80,7 +83,8 @@ struct RemoteRestoreCommand: ParsableCommand {
         let store = try session.chooseStore().id
         let choice: ClusterRestore.Choice = try session.run { bucket, completion in
             ClusterRestore(from: store, in: bucket).choose(
-                selection, allowsPartial: allowPartial, allowsDamage: allowDamage, completion: completion)
+                selection, allowsPartial: allowPartial, allowsDamage: allowDamage, allowsExpired: noPin,
+                completion: completion)
         }
         let retention = RestoredRetention(of: choice.point)
         let expired: [ExpiredRecords] = try session.run { bucket, completion in

@@ -45,7 +45,7 @@ enum ManageBackupHandler {
         } makeResponse: { [shard = context.shard] (outcome: RoundOutcome) in
             var response = status(shard, service: service, problems: outcome.problems)
             response.point = outcome.point.description
-            response.isPointComplete = outcome.point.isComplete
+            response.isPointComplete = outcome.isVerified
             return response
         }
     }

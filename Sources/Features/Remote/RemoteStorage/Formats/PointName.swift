@@ -51,6 +51,9 @@ public struct PointList: Sendable {
         return all.filter { $0.round >= floor }
     }
 
+    /// The points before the floor. A copy of the store from which nothing is deleted may have all their objects.
+    public var expired: [PointName] { all.dropLast(retained.count) }
+
     /// The floor for the next point: the newest complete point that is older than the window. So every time within the
     /// window has a complete point before it, and the last complete point is never given up.
     func nextFloor(now: WallTime, settings: BackupSettings) -> Int64 {
@@ -58,9 +61,12 @@ public struct PointList: Sendable {
         return max(floor, expired?.round ?? 0)
     }
 
-    /// The fence for the next round: the round of a quarter window ago.
+    /// The fence for the next round: the round of a quarter window ago. If no point was written since then, the points do not
+    /// limit it. Otherwise the failed uploads that have filled a store would never become garbage.
     func nextFence(now: WallTime, settings: BackupSettings) -> Int64 {
-        points(olderThan: settings.quarterWindowMs, now: now).last?.round ?? 0
+        let older = points(olderThan: settings.quarterWindowMs, now: now)
+        guard older.count < all.count else { return .max }
+        return older.last?.round ?? 0
     }
 
     /// A driver with a wrong clock gives its points wrong times. One that seems old must not make its younger predecessors

@@ -4,11 +4,12 @@ import MartletObjectStorage
 
 /// Deletes what no restore point needs any more. One rule covers retention, rewrites, deleted topics and failed uploads:
 ///
-/// **An object is deleted if its round is below the fence of the floor point, and neither that point, a pin nor the
-/// present metadata refers to it.**
+/// **An object is deleted if its round is below the fence of a point, and no point from the floor up to that one, no pin and
+/// not the present metadata refers to it.** `CollectionScope` chooses that point, which is usually the floor itself.
 ///
-/// Each later pointer was made from one of the floor point, and from objects that the controller has checked against
-/// that fence or a higher one. So none can refer to such an object, and a collection may pause, crash or run twice.
+/// Each later pointer was made from one of that point, and from objects that the controller has checked against that fence
+/// or a higher one. So none can refer to such an object, and a collection may pause, crash or run twice. It writes nothing,
+/// and therefore works in a full store.
 public final class GarbageCollection {
     public struct Outcome: Sendable {
         public var deletedObjects = 0
@@ -19,39 +20,45 @@ public final class GarbageCollection {
         let damagedPartitions: [TopicIDPartition]
     }
 
+    /// A collection with more references in memory scans no further point.
+    private static let mostReferences = 1_000_000
+
     private let bucket: Bucket
     private let store: RemoteStore
-    /// nil while no point has expired. The collection then only looks for damage.
-    private let floor: PointName?
+    /// The round of the oldest point that is kept.
+    private let floor: Int64
+    private let scope: CollectionScope
     private let expiredPoints: [PointName]
     private let presentImage: ClusterImage
     private let scan: ReferenceScan
 
-    /// - Parameter round: its point is in the bucket, and names the floor. A restore that places its pin after this
-    ///   collection has listed the pins therefore finds that floor, and gives up if it needs an earlier point.
     init(of store: RemoteStore, after round: RoundOutcome, bucket: Bucket) {
         let points = round.earlierPoints.all
         self.bucket = bucket
         self.store = store
-        floor = points.first { $0.round == round.point.floor }
+        floor = round.point.floor
+        scope = CollectionScope(after: round)
         expiredPoints = points.filter { $0.round < round.point.floor }
         presentImage = round.image
         scan = ReferenceScan(bucket: bucket)
     }
 
-    /// Scans the present metadata, the pins and the floor point, and then deletes the garbage.
+    /// Scans the present metadata, the pins and the points of the scope, and then deletes the garbage.
     ///
     /// The rule would be safe without the present metadata, unless a clone of the cluster has written the floor point
     /// unnoticed. It comes first, so that the damage which it shares with a point counts as its own.
     func run(completion: @escaping RemoteCompletion<Outcome>) {
-        scan.add(presentImage, completion: orFail(completion) { [self] in scanPins(completion: completion) })
+        let pinsScanned = orFail(completion) { [self] in
+            scanPoints(scope.points[...], fence: nil, completion: completion)
+        }
+        scan.add(presentImage, completion: orFail(completion) { [self] in scanPins(completion: pinsScanned) })
     }
 
-    private func scanPins(completion: @escaping RemoteCompletion<Outcome>) {
-        guard let floor else { return compareWithBucket(fence: nil, completion: completion) }
+    private func scanPins(completion: @escaping RemoteCompletion<Void>) {
+        // Such a collection deletes nothing, and only looks for damage.
+        if scope.points.isEmpty, !scope.reachesPresent { return completion(.success(())) }
         let listed = orFail(completion) { [self] (borrowers: [StoreID]) in
-            let scanned = orFail(completion) { [self] in scanFloorPoint(floor, completion: completion) }
-            borrowers.forEach(limit: 1, scanPin, completion: scanned)
+            borrowers.forEach(limit: 1, scanPin, completion: completion)
         }
         bucket.listBorrowers(of: store.id, completion: listed)
     }
@@ -62,10 +69,21 @@ public final class GarbageCollection {
         bucket.readPoint(at: key, completion: read)
     }
 
-    private func scanFloorPoint(_ floor: PointName, completion: @escaping RemoteCompletion<Outcome>) {
-        let key = BucketLayout.point(floor, of: store.id)
+    /// - Parameter fence: that of the point which was scanned last.
+    private func scanPoints(
+        _ names: ArraySlice<PointName>, fence: Int64?, completion: @escaping RemoteCompletion<Outcome>
+    ) {
+        guard let name = names.first else {
+            return compareWithBucket(fence: scope.reachesPresent ? store.fence : fence, completion: completion)
+        }
+        guard fence == nil || scan.references.count < Self.mostReferences else {
+            return compareWithBucket(fence: fence, completion: completion)
+        }
+        let key = BucketLayout.point(name, of: store.id)
         let read = orFail(completion) { [self] (point: RestorePoint) in
-            let scanned = orFail(completion) { [self] in compareWithBucket(fence: point.fence, completion: completion) }
+            let scanned = orFail(completion) { [self] in
+                scanPoints(names.dropFirst(), fence: point.fence, completion: completion)
+            }
             scan.add(point.image, from: key, completion: scanned)
         }
         bucket.readPoint(at: key, completion: read)
@@ -80,7 +98,10 @@ public final class GarbageCollection {
             guard let fence, scan.unreadable.isEmpty, outcome.damagedPartitions.isEmpty else {
                 return completion(.success(outcome))
             }
-            deleteGarbage(among: sizes, below: fence, addingTo: outcome, completion: completion)
+            let expired = orFail(completion) { [self] in
+                deleteGarbage(among: sizes, below: fence, addingTo: outcome, completion: completion)
+            }
+            deleteExpiredPoints(completion: expired)
         }
         scan.listObjects(including: store.id, completion: listed)
     }
@@ -91,6 +112,23 @@ public final class GarbageCollection {
         guard !names.isEmpty else { return [] }
         let served = presentImage.remote.sortedPointers.filter { $0.pointer.recovery == nil }
         return served.map(\.partition).filter { names.contains(presentImage.topics.name(of: $0)) }
+    }
+
+    /// Deletes the expired points, and then scans the pins again. A restore places its pin, and then looks for its point in a
+    /// listing. So either this scan has the pin, or the restore gives up.
+    private func deleteExpiredPoints(completion: @escaping RemoteCompletion<Void>) {
+        let scanned = orFail(completion) { [scan] in
+            if let damage = scan.unreadable.first { return completion(.failure(damage.error)) }
+            completion(.success(()))
+        }
+        let listed = orFail(completion) { [self] (points: PointList) in
+            if let oldest = points.retained.first, oldest.round < floor {
+                return completion(.failure(.other("the expired restore point \(oldest) is still listed")))
+            }
+            scanPins(completion: scanned)
+        }
+        let deleted = orFail(completion) { [self] in bucket.listPoints(of: store.id, completion: listed) }
+        bucket.delete(expiredPoints.map { BucketLayout.point($0, of: store.id) }, completion: deleted)
     }
 
     private func deleteGarbage(
@@ -104,8 +142,7 @@ public final class GarbageCollection {
         var outcome = outcome
         outcome.deletedObjects = garbage.count
         outcome.deletedBytes = garbage.values.reduce(0, &+)
-        var keys = expiredPoints.map { BucketLayout.point($0, of: store.id) }
-        keys += garbage.keys.sorted { ($0.round, $0.random) < ($1.round, $1.random) }.map(\.key)
+        var keys = garbage.keys.sorted { ($0.round, $0.random) < ($1.round, $1.random) }.map(\.key)
         // The pin also protects what stores that were restored from this one have borrowed through it.
         if let lender = store.lender, needed.allSatisfy({ $0.store == store.id }) {
             keys.append(BucketLayout.pin(of: store.id, in: lender))

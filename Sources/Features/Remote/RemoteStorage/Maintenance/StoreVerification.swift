@@ -28,7 +28,7 @@ public final class StoreVerification {
     private var report = Report()
 
     /// - Parameters:
-    ///   - point: the one point to check; nil for all that are retained, and the pins.
+    ///   - point: the one point to check, which may have expired; nil for all that are retained, and the pins.
     ///   - readsRecords: whether all records are downloaded and compared with their checksums. Otherwise only the
     ///     manifests are, and records are checked by the sizes of their objects.
     public init(of store: StoreID, in bucket: Bucket, point: PointName?, readsRecords: Bool) {
@@ -39,10 +39,10 @@ public final class StoreVerification {
         scan = ReferenceScan(bucket: bucket)
     }
 
-    /// Call it once. It fails if a request does, or the point has expired.
+    /// Call it once. It fails if a request does, or the point does not exist.
     public func run(completion: @escaping RemoteCompletion<Report>) {
         let listed = orFail(completion) { [self] (points: PointList) in
-            if let point, !points.retained.contains(point) {
+            if let point, !points.all.contains(point) {
                 return completion(.failure(.other("the store \(store) has no restore point \(point)")))
             }
             let checked = orFail(completion) { [self] in dropExpiredDamage(listedBefore: points, completion: completion)
@@ -110,10 +110,13 @@ public final class StoreVerification {
         report.damage = report.damage.sortedByPlace
         guard !report.isIntact else { return completion(.success(report)) }
         let listed = orFail(completion) { [self] (after: PointList) in
-            if let point, point.round < after.floor {
+            // In a full store no point names the new floor, and the expired points are only gone.
+            let floor = after.retained.first?.round ?? after.floor
+            let justExpired = before.retained.filter { $0.round < floor }
+            if let point, justExpired.contains(point) {
                 return completion(.failure(.other("the restore point \(point) has expired during the check")))
             }
-            let expired = Set(before.all.filter { $0.round < after.floor }.map { BucketLayout.point($0, of: store) })
+            let expired = Set(justExpired.map { BucketLayout.point($0, of: store) })
             report.damage.removeAll { $0.source.map(expired.contains) ?? false }
             report.damagedPoints.removeAll { error in
                 if case .damaged(let key, _) = error { expired.contains(key) } else { false }

@@ -39,13 +39,15 @@ public struct ClusterRestore {
 
     /// Finds the newest of the selected points whose objects all exist. It changes nothing.
     ///
-    /// - Parameter allowsDamage: whether a point is taken although objects with its records are missing.
+    /// - Parameters:
+    ///   - allowsDamage: whether a point is taken although objects with its records are missing.
+    ///   - allowsExpired: whether points before the floor count. No pin can protect them, so nobody may delete from the store.
     public func choose(
-        _ selection: Selection, allowsPartial: Bool, allowsDamage: Bool = false,
+        _ selection: Selection, allowsPartial: Bool, allowsDamage: Bool = false, allowsExpired: Bool = false,
         completion: @escaping RemoteCompletion<Choice>
     ) {
         let listed = orFail(completion) { (points: PointList) in
-            let selected = points.retained.filter(selection.includes)
+            let selected = (allowsExpired ? points.all : points.retained).filter(selection.includes)
             let allowed = selected.filter { $0.isComplete || allowsPartial }
             guard !allowed.isEmpty else {
                 return completion(.failure(refusal(of: selection, among: points, hasPartial: !selected.isEmpty)))
@@ -60,6 +62,10 @@ public struct ClusterRestore {
         if hasPartial {
             return .other(
                 "no complete restore point fits. A partial one may tear transactions, and needs --allow-partial")
+        }
+        if points.expired.contains(where: selection.includes) {
+            return .other(
+                "only an expired restore point fits. If this is a copy from which nobody deletes, add --no-pin")
         }
         guard !points.retained.isEmpty else { return .other("the store \(store) has no restore point") }
         return .other("no restore point fits. 'martlet remote points' lists those that the store has")
@@ -130,8 +136,8 @@ public struct ClusterRestore {
         bucket.write(identity, completion: created)
     }
 
-    /// Garbage collection announces its floor in a point, and then lists the pins. Here the order is the opposite. So
-    /// either that listing has the pin, or this one has the floor.
+    /// Garbage collection deletes the expired points, and then lists the pins. Here the order is the opposite. So
+    /// either that listing has the pin, or this one does not retain the point.
     private func pin(_ point: RestorePoint, for borrower: StoreID, completion: @escaping RemoteCompletion<Void>) {
         if PlantedBug.restoreWithoutPin.isOn { return completion(.success(())) }
         let key = BucketLayout.pin(of: borrower, in: store)

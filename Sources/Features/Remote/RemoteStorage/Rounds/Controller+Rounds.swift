@@ -16,9 +16,9 @@ extension Controller {
         if let point = points.foreignPoint(in: store) {
             return ControllerResult(reply: .failure(.otherWriter(of: point)))
         }
+        store.fence = max(store.fence, min(fence, store.round))
         store.round += 1
         store.roundToken = token
-        store.fence = max(store.fence, fence)
         return ControllerResult(
             records: [.remote(.state(.running(store)))] + obsoletePointerRecords, reply: .success(image))
     }

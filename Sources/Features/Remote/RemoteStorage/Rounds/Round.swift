@@ -8,13 +8,19 @@ import MartletMetadata
 public struct RoundOutcome: Sendable {
     public let point: PointName
     /// Why the point is partial, and what else has gone wrong.
-    public let problems: [String]
+    public internal(set) var problems: [String]
     /// The points that the bucket had before.
     let earlierPoints: PointList
     /// The metadata at the end of the round.
     let image: ClusterImage
     /// The highest fence that the next round may set.
     let fenceLimit: Int64
+    /// Why the point could not be written. `RoundDriver` reports such a round as failed.
+    var writeError: RemoteError?
+    /// Whether a checkpoint has found all objects of a complete point in the bucket.
+    public internal(set) var isVerified = false
+
+    var resultOfWrite: Result<RoundOutcome, RemoteError> { writeError.map { .failure($0) } ?? .success(self) }
 }
 
 /// One round, as its driver runs it:
@@ -149,10 +155,14 @@ final class Round {
             name: name, clusterID: driver.clusterID, image: image, shortfalls: comparison.shortfalls,
             retentionDefaults: retentionDefaults)
         let oldestRewriteRound = responses.compactMap(\.oldestRewriteRound).min()
-        let outcome = RoundOutcome(
+        var outcome = RoundOutcome(
             point: name, problems: problems, earlierPoints: points, image: imageAtEnd,
             fenceLimit: oldestRewriteRound ?? number)
-        let written = orFail(completion) { [self] in
+        let written = { [self] (result: Result<Void, RemoteError>) in
+            if case .failure(let error) = result {
+                outcome.writeError = error
+                return completion(.success(outcome))
+            }
             driver.metadata.decide { [storeID] controller in
                 controller.notePoint(name, in: storeID)
             } completion: { [self] _ in

@@ -51,6 +51,8 @@ public final class RoundDriver {
     private var timerNumber = 0
     /// The requests for a round that begins after them.
     private var waitingForRound: [RemoteCompletion<RoundOutcome>] = []
+    /// Each has all references of a point in memory.
+    private let verifications = WorkQueue(limit: 1)
     /// A new driver does not know which rewrites are under way, so its first round leaves the fence where it is.
     private var fenceLimit: Int64 = 0
     private var isCollecting = false
@@ -82,10 +84,40 @@ public final class RoundDriver {
         if isDriving { scheduleRound(after: min(.milliseconds(parts.settings.intervalMs), Self.firstRoundDelay)) }
     }
 
-    /// Runs a round that begins now, or when the present one has ended.
+    /// Runs a round that begins now, or when the present one has ended, and verifies its point.
     public func checkpoint(completion: @escaping RemoteCompletion<RoundOutcome>) {
-        waitingForRound.append(completion)
+        let written = orFail(completion) { [self] (outcome: RoundOutcome) in verify(outcome, completion: completion) }
+        waitingForRound.append(written)
         beginRound()
+    }
+
+    /// Checks a complete point as a restore does. A round touches only new objects, so it does not miss a lost one.
+    private func verify(_ round: RoundOutcome, completion: @escaping RemoteCompletion<RoundOutcome>) {
+        guard round.point.isComplete, let store = round.image.remote.store else { return completion(.success(round)) }
+        verifications.add { [self] done in
+            StoreVerification(of: store.id, in: parts.bucket, point: round.point, readsRecords: false).run {
+                [self] result in
+                completion(.success(take(verification: result, of: round)))
+                done()
+            }
+        }
+    }
+
+    private func take(verification: Result<StoreVerification.Report, RemoteError>, of round: RoundOutcome)
+        -> RoundOutcome
+    {
+        var outcome = round
+        switch verification {
+        case .success(let found):
+            outcome.isVerified = found.isIntact
+            let damage = found.damagedPoints.first?.description ?? found.damage.first?.description
+            if let damage { outcome.problems.append("the backup is damaged: \(damage)") }
+            // The collection after the next round starts the repair, or ends the report of damage that is gone.
+            if !found.isIntact || collectionProblem != nil { nextCollection = .distantPast }
+        case .failure(let error):
+            outcome.problems.append("the point cannot be verified: \(error)")
+        }
+        return outcome
     }
 
     // MARK: Rounds
@@ -108,9 +140,15 @@ public final class RoundDriver {
         }
         isRoundRunning = true
         let start = environment.now
-        let ended: RemoteCompletion<RoundOutcome> = { [self] result in
+        let ended: RemoteCompletion<RoundOutcome> = { [self] attempt in
             isRoundRunning = false
+            let result = attempt.flatMap(\.resultOfWrite)
             take(result)
+            // A round that could not write its point counts here too, because only a collection frees a full store.
+            if isDriving, case .success(let outcome) = attempt {
+                fenceLimit = outcome.fenceLimit
+                collectGarbageIfDue(after: outcome)
+            }
             for completion in waiting { completion(result) }
             let nextRound = start + takeDelay(after: result)
             scheduleRound(after: waitingForRound.isEmpty ? max(nextRound - environment.now, .zero) : .zero)
@@ -137,8 +175,6 @@ public final class RoundDriver {
         switch result {
         case .success(let outcome):
             roundProblems = outcome.problems
-            fenceLimit = outcome.fenceLimit
-            collectGarbageIfDue(after: outcome)
         case .failure(let error):
             roundProblems = ["\(error)"]
         }

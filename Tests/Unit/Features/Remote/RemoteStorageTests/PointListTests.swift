@@ -37,6 +37,7 @@ import Testing
 
     @Test func theFenceIsAQuarterWindowOld() {
         #expect(points(times: [900, 975, 976]).nextFence(now: 1_000, settings: settings) == 2)
+        #expect(points(times: [900, 975]).nextFence(now: 1_000, settings: settings) == .max)
     }
 
     @Test func thePointsOfACloneAreNoticed() {
