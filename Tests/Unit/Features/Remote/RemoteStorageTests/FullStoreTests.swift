@@ -1,4 +1,5 @@
 import MartletBucketModels
+import MartletBytes
 import MartletMetadata
 import MartletModelSupport
 import MartletObjectStorage
