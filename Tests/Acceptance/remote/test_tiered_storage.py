@@ -354,9 +354,10 @@ def test_a_lost_object_is_an_error_and_nothing_is_skipped(tiered_broker, backup)
     assert b"third" in fetch(broker, 2)[1]
     # The first round after a start looks for missing objects. It must not give up the intact ones.
     broker.restart_after_kill()
-    checkpoint(broker)
+    one_round = ("remote", "checkpoint", "--retry-for", "0")
+    run(broker, *one_round, status=1)
     wait_until(lambda: "objects of the backup are missing" in broker.log_text())
-    checkpoint(broker)
+    assert "is missing" in run(broker, *one_round, status=1).stderr
     assert b"first" in fetch(broker, 0)[1]
     call(broker, "topic", "trim", "events", "--before-offset", "2", "--yes")
     assert values(broker, "events") == ["third"]
