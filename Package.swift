@@ -328,7 +328,10 @@ let featuresTargets: [Target] = [
         ], release: .size),
     tests(
         "Features/Remote/RemoteStorage",
-        ["Bytes", "Controller", "LogModels", "LogStorage", "MartletConfiguration", "Metadata", "ObjectStorage"]),
+        [
+            "BucketModels", "Bytes", "Controller", "LogModels", "LogStorage", "MartletConfiguration", "Metadata",
+            "ModelSupport", "ObjectStorage",
+        ]),
     library(
         "Features/Remote/RemoteService",
         [
