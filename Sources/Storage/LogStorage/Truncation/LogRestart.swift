@@ -14,8 +14,14 @@ struct LogRestart: Sendable {
     let location: LogLocation
 
     private var marker: String { LogFiles.restartPath(location.directory, offset) }
+    /// While this file exists, a restart keeps the segments as `.cut` files, also if recovery completes it.
+    private var keepMarker: String { "\(location.directory)/keep-at-restart" }
 
-    func announce() throws(FileError) {
+    func announce(keepsRecords: Bool) throws(FileError) {
+        if keepsRecords {
+            _ = try location.fileSystem.open(keepMarker, .replace)
+            try location.fileSystem.syncDirectory(location.directory)
+        }
         if let summary {
             try location.fileSystem.replace(marker, with: summary.encoded, sync: true)
         } else {
@@ -25,6 +31,7 @@ struct LogRestart: Sendable {
     }
 
     func perform() throws(FileError) {
+        if try location.fileSystem.status(keepMarker) != nil { try setSegmentsAside() }
         for name in try location.fileSystem.list(location.directory) where LogRestart.isRemoved(name) {
             try location.fileSystem.removeIfPresent("\(location.directory)/\(name)")
         }
@@ -36,6 +43,16 @@ struct LogRestart: Sendable {
         try withdraw()
     }
 
+    private func setSegmentsAside() throws(FileError) {
+        let fileSystem = location.fileSystem
+        for file in try fileSystem.list(location.directory).compactMap(LogFiles.parse) where file.kind == .log {
+            let path = location.path(file.offset, .log)
+            guard try fileSystem.status(path)?.size != 0 else { continue }
+            try fileSystem.rename(path, to: LogFiles.cutPath(location.directory, file.offset))
+        }
+        try fileSystem.syncDirectory(location.directory)
+    }
+
     private func store(_ summary: LogSummary) throws(FileError) {
         let snapshot = ProducerSnapshot.encode(summary.producers)
         try location.fileSystem.replace(location.path(offset, .snapshot), with: snapshot, sync: true)
@@ -45,6 +62,7 @@ struct LogRestart: Sendable {
 
     func withdraw() throws(FileError) {
         try location.fileSystem.removeIfPresent(marker)
+        try location.fileSystem.removeIfPresent(keepMarker)
         try location.fileSystem.syncDirectory(location.directory)
     }
 

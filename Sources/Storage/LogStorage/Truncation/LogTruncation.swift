@@ -22,7 +22,7 @@ public struct LogTruncation: Sendable {
     let recoveryPoint: Int64
     let logStartOffset: Int64
     let now: WallTime
-    /// Whether the batches behind a cut are kept in files named `.cut`, which are never removed.
+    /// Whether the batches that a cut or a restart removes are kept in files named `.cut`, which are never removed.
     public var keepsCutRecords = false
 
     /// Whether `prepare` has something to do.
@@ -32,7 +32,7 @@ public struct LogTruncation: Sendable {
     public func prepare() throws(FileError) {
         switch change {
         case .cut: break
-        case .restart(let restart): try restart.announce()
+        case .restart(let restart): try restart.announce(keepsRecords: keepsCutRecords)
         case .repair(let repair, let size, let snapshots): try repair.replace(size: size, snapshots: snapshots)
         }
     }

@@ -35,6 +35,8 @@ final class PartitionTruncation {
     private let completion: (Bool) -> Void
     /// The end of the tier, once its summary has been downloaded.
     private var tierEnd: (offset: Int64, summary: LogSummary)?
+    /// Whether the removed records stay in `.cut` files even if they are not known to be committed.
+    var keepsRecords = false
 
     init(
         _ hosted: HostedPartition, _ target: Target, _ resources: PartitionResources,
@@ -133,14 +135,16 @@ final class PartitionTruncation {
 
     // MARK: The disk
 
-    private func prepare(_ truncation: LogTruncation) {
+    private func prepare(_ planned: LogTruncation) {
+        var truncation = planned
+        if keepsRecords { truncation.keepsCutRecords = true }
         // The broker may become the leader before the files are cut.
         if dropsRecords { hosted.replica.logWasCut() }
         hosted.tail.clear()
         hosted.status.truncations += 1
         resources.disk.hold(hosted)
         guard truncation.needsPreparation else { return store(truncation) }
-        run({ () throws(FileError) in try truncation.prepare() }) { [self] in store(truncation) }
+        run({ [truncation] () throws(FileError) in try truncation.prepare() }) { [self] in store(truncation) }
     }
 
     private func store(_ truncation: LogTruncation) {
