@@ -102,6 +102,26 @@ extension Transaction {
         return .accept(prepared)
     }
 
+    /// Decides a transaction that is open in a log whose end may be lost. One that is still ongoing is aborted everywhere,
+    /// because the log may lack some of its records.
+    ///
+    /// With version 1, the newest outcome alone does not say enough:
+    ///
+    /// 1. A transaction writes offset 5, and is aborted. The log loses that marker.
+    /// 2. The producer commits its next transaction in the same epoch.
+    /// 3. A commit marker would make offset 5 visible.
+    func resolve(in partition: TopicPartition, of writer: ProducerIDAndEpoch, at now: WallTime) -> Verdict {
+        if state == .ongoing, writer == producer, partitions.contains(partition) {
+            return .change(to: fenced(at: now), .refused(.producerFenced))
+        }
+        guard writer.id == producer.id, let firstEpochWithoutAbort, writer.epoch >= firstEpochWithoutAbort else {
+            return .refuse(.producerFenced)
+        }
+        let hasEndedInThisEpoch = writer == producer && version == .one && state != .empty
+        return writer.epoch < producer.epoch || hasEndedInThisEpoch
+            ? .reply(.accepted(producer)) : .refuse(.producerFenced)
+    }
+
     /// Responds to a request for the transaction whose outcome is decided already.
     private func endAgain(isCommit: Bool) -> Verdict {
         guard isCommit == (state == .prepareCommit || state == .completeCommit) else {

@@ -78,6 +78,8 @@ public struct Transaction: Sendable, Equatable {
     var updateTime: Int64 = -1
     /// Of the newest transaction that was prepared.
     public internal(set) var version = TransactionVersion.one
+    /// From this epoch on, the producer has aborted no transaction; nil if that is not known.
+    var firstEpochWithoutAbort: Int16?
 
     var areEpochsExhausted: Bool { producer.epoch >= Transaction.lastEpoch }
 
@@ -88,6 +90,12 @@ public struct Transaction: Sendable, Equatable {
     func follows(_ earlier: ProducerIDAndEpoch) -> Bool {
         if producer.epoch == 0 { return earlier.id == previousProducerID && earlier.epoch == Transaction.lastEpoch }
         return earlier.id == producer.id && earlier.epoch == producer.epoch - 1
+    }
+
+    /// Takes over what is known of the producer's earlier epochs, after InitProducerId.
+    mutating func beginEpoch(after earlier: Transaction?) {
+        let known = earlier?.producer.id == producer.id ? earlier?.firstEpochWithoutAbort : nil
+        firstEpochWithoutAbort = known ?? producer.epoch
     }
 
     mutating func add(_ added: PartitionSet, at now: WallTime) {
@@ -104,6 +112,7 @@ public struct Transaction: Sendable, Equatable {
         if state != .ongoing { startTime = now.timestamp }
         state = isCommit ? .prepareCommit : .prepareAbort
         self.version = version
+        if !isCommit { firstEpochWithoutAbort = producer.epoch + 1 }
         guard version == .two, !PlantedBug.epochNotRaised.isOn else { return }
         previousEpoch = producer.epoch
         producer.epoch += 1
@@ -117,6 +126,7 @@ public struct Transaction: Sendable, Equatable {
             previousProducerID = producer.id
             producer = nextProducer
             nextProducerID = nil
+            firstEpochWithoutAbort = producer.epoch
         }
     }
 }

@@ -12,6 +12,9 @@ public struct TransactionCommand: Sendable {
         /// Asks whether the partitions are part of the ongoing transaction (KIP-890).
         case verify(PartitionSet, ProducerIDAndEpoch)
         case end(isCommit: Bool, ProducerIDAndEpoch, TransactionVersion)
+        /// Asks for the outcome of a transaction that is open in a log whose end may be lost. The reply is `accepted` if it
+        /// is committed, and PRODUCER_FENCED if the log has to abort it.
+        case resolve(TopicPartition, ProducerIDAndEpoch)
         case describe
         /// Follows `TransactionEvent.markersDue` once all those markers are committed. It gets no reply.
         case markersWritten

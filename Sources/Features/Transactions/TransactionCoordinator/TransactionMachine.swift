@@ -58,7 +58,8 @@ public struct TransactionMachine: CoordinatorMachine {
             if isFinal(reply, to: command), isReplicated() { confirmLeadership(&effects) }
             effects.reply(token, reply)
         case .wait: wait(command, token, &effects)
-        case .change(let transaction, let reply):
+        case .change(var transaction, let reply):
+            if transaction.state == .empty { transaction.beginEpoch(after: transactions[command.id]) }
             guard hasCapacity(for: command.id, transaction) else {
                 observer(.full(command.id))
                 return effects.reply(token, .refused(.policyViolation))
@@ -96,6 +97,8 @@ public struct TransactionMachine: CoordinatorMachine {
         case (.verify(let partitions, let sender), let known?): return .reply(known.verify(partitions, by: sender))
         case (.end(let isCommit, let sender, let version), let known?):
             return known.end(isCommit: isCommit, by: sender, version, unusedID: unusedID, at: now)
+        case (.resolve(let partition, let writer), let known?): return known.resolve(in: partition, of: writer, at: now)
+        case (.resolve, nil): return .refuse(.producerFenced)
         case (.add, nil), (.verify, nil), (.end, nil): return .refuse(.invalidProducerIdMapping)
         case (.describe, let known): return .reply(known.map(Reply.described) ?? .refused(.transactionalIdNotFound))
         case (.markersWritten, _): preconditionFailure("only requests are judged")
@@ -115,7 +118,7 @@ public struct TransactionMachine: CoordinatorMachine {
     /// - Returns: nil if the command is decided as for any other producer.
     private func judgeAfterRestore(_ command: TransactionCommand, known: Transaction, at now: WallTime) -> Verdict? {
         switch command.action {
-        case .add, .verify, .end, .initialize(.some, _, _):
+        case .add, .verify, .end, .resolve, .initialize(.some, _, _):
             return .refuse(.producerFenced)
         case .initialize(nil, let timeout, let client) where !known.state.isOpen:
             guard let id = command.unusedProducerID else { return .reply(.needsProducerID) }

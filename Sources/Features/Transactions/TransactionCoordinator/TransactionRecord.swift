@@ -45,6 +45,7 @@ extension TransactionLogValue {
         transactionStartTimestampMs = transaction.startTime
         transactionLastUpdateTimestampMs = transaction.updateTime
         clientTransactionVersion = transaction.version == .two ? 2 : 0
+        firstEpochWithoutAbort = transaction.firstEpochWithoutAbort ?? -1
         clientId = transaction.client.id
         clientHost = transaction.client.host
     }
@@ -67,6 +68,7 @@ extension Transaction {
             partitions: PartitionSet((value.transactionPartitions ?? []).map { ($0.topic, $0.partitionIds) }),
             startTime: max(value.transactionStartTimestampMs, -1),
             updateTime: max(value.transactionLastUpdateTimestampMs, -1),
-            version: value.clientTransactionVersion >= 2 ? .two : .one)
+            version: value.clientTransactionVersion >= 2 ? .two : .one,
+            firstEpochWithoutAbort: value.firstEpochWithoutAbort < 0 ? nil : value.firstEpochWithoutAbort)
     }
 }

@@ -21,7 +21,7 @@ package final class TransactionCoordinatorService: ShardService {
     private let view: ClusterView
     private let loop: EventLoop
     private let topics: TopicTable
-    private let peers: Peers<TransactionCoordinatorService>
+    let peers: Peers<TransactionCoordinatorService>
     /// Covers the connections of all shards: a shard announces each new one to the others before it responds on it.
     private var fence = ConnectionFence()
     private var staleRequests = 0

@@ -12,6 +12,9 @@ public struct BackupRoundRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var step: Int8 = 0
+    public var brokers: [Int32] = []
+    public var freezeDelayMs: Int32 = 0
+    public var openTransactions: [OpenTransaction] = []
     public var store: Int64 = 0
     public var round: Int64 = 0
     public var timeLimitMs: Int32 = 0
@@ -20,11 +23,17 @@ public struct BackupRoundRequest: KafkaRequest {
 
     public init(
         step: Int8 = 0,
+        brokers: [Int32] = [],
+        freezeDelayMs: Int32 = 0,
+        openTransactions: [OpenTransaction] = [],
         store: Int64 = 0,
         round: Int64 = 0,
         timeLimitMs: Int32 = 0,
     ) {
         self.step = step
+        self.brokers = brokers
+        self.freezeDelayMs = freezeDelayMs
+        self.openTransactions = openTransactions
         self.store = store
         self.round = round
         self.timeLimitMs = timeLimitMs
@@ -36,7 +45,15 @@ public struct BackupRoundRequest: KafkaRequest {
         store = try cursor.int64()
         round = try cursor.int64()
         timeLimitMs = try cursor.int32()
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 0: brokers = try field.array(compact: true)
+            case 1: freezeDelayMs = try field.int32()
+            case 2: openTransactions = try field.array(compact: true, version: version)
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -45,7 +62,64 @@ public struct BackupRoundRequest: KafkaRequest {
         writer.write(store)
         writer.write(round)
         writer.write(timeLimitMs)
-        writer.writeUnsignedVarint(0)
+        let hasBrokers = !brokers.isEmpty
+        let hasFreezeDelayMs = freezeDelayMs != 0
+        let hasOpenTransactions = !openTransactions.isEmpty
+        writer.writeTagCount(hasBrokers, hasFreezeDelayMs, hasOpenTransactions)
+        if hasBrokers {
+            let start = writer.beginTaggedField(0)
+            try writer.writeArray(brokers, compact: true)
+            writer.insertSize(at: start)
+        }
+        if hasFreezeDelayMs {
+            let start = writer.beginTaggedField(1)
+            writer.write(freezeDelayMs)
+            writer.insertSize(at: start)
+        }
+        if hasOpenTransactions {
+            let start = writer.beginTaggedField(2)
+            try writer.writeArray(openTransactions, compact: true, version: version)
+            writer.insertSize(at: start)
+        }
+    }
+
+    public struct OpenTransaction: KafkaStructure {
+        public var topic: String = ""
+        public var partition: Int32 = 0
+        public var producerId: Int64 = 0
+        public var producerEpoch: Int16 = 0
+
+        public init() {}
+
+        public init(
+            topic: String = "",
+            partition: Int32 = 0,
+            producerId: Int64 = 0,
+            producerEpoch: Int16 = 0,
+        ) {
+            self.topic = topic
+            self.partition = partition
+            self.producerId = producerId
+            self.producerEpoch = producerEpoch
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            topic = try cursor.string(compact: true)
+            partition = try cursor.int32()
+            producerId = try cursor.int64()
+            producerEpoch = try cursor.int16()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(topic, compact: true)
+            writer.write(partition)
+            writer.write(producerId)
+            writer.write(producerEpoch)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 16 }
     }
 }
 
@@ -57,6 +131,9 @@ public struct BackupRoundResponse: KafkaResponse {
     public var errorCode: ErrorCode = .none
     public var errorMessage: String? = nil
     public var oldestRewriteRound: Int64 = -1
+    public var committedProducers: [Int64] = []
+    public var abortedProducers: [Int64] = []
+    public var searchedCoordinators: [Int32] = []
     public var cuts: [ReportedCut] = []
     public var retentionDefaults: [RetentionDefault] = []
 
@@ -66,12 +143,18 @@ public struct BackupRoundResponse: KafkaResponse {
         errorCode: ErrorCode = .none,
         errorMessage: String? = nil,
         oldestRewriteRound: Int64 = -1,
+        committedProducers: [Int64] = [],
+        abortedProducers: [Int64] = [],
+        searchedCoordinators: [Int32] = [],
         cuts: [ReportedCut] = [],
         retentionDefaults: [RetentionDefault] = [],
     ) {
         self.errorCode = errorCode
         self.errorMessage = errorMessage
         self.oldestRewriteRound = oldestRewriteRound
+        self.committedProducers = committedProducers
+        self.abortedProducers = abortedProducers
+        self.searchedCoordinators = searchedCoordinators
         self.cuts = cuts
         self.retentionDefaults = retentionDefaults
     }
@@ -85,6 +168,9 @@ public struct BackupRoundResponse: KafkaResponse {
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 0: retentionDefaults = try field.array(compact: true, version: version)
+            case 1: committedProducers = try field.array(compact: true)
+            case 2: abortedProducers = try field.array(compact: true)
+            case 3: searchedCoordinators = try field.array(compact: true)
             default: return false
             }
             return true
@@ -98,10 +184,28 @@ public struct BackupRoundResponse: KafkaResponse {
         writer.write(oldestRewriteRound)
         try writer.writeArray(cuts, compact: true, version: version)
         let hasRetentionDefaults = !retentionDefaults.isEmpty
-        writer.writeTagCount(hasRetentionDefaults)
+        let hasCommittedProducers = !committedProducers.isEmpty
+        let hasAbortedProducers = !abortedProducers.isEmpty
+        let hasSearchedCoordinators = !searchedCoordinators.isEmpty
+        writer.writeTagCount(hasRetentionDefaults, hasCommittedProducers, hasAbortedProducers, hasSearchedCoordinators)
         if hasRetentionDefaults {
             let start = writer.beginTaggedField(0)
             try writer.writeArray(retentionDefaults, compact: true, version: version)
+            writer.insertSize(at: start)
+        }
+        if hasCommittedProducers {
+            let start = writer.beginTaggedField(1)
+            try writer.writeArray(committedProducers, compact: true)
+            writer.insertSize(at: start)
+        }
+        if hasAbortedProducers {
+            let start = writer.beginTaggedField(2)
+            try writer.writeArray(abortedProducers, compact: true)
+            writer.insertSize(at: start)
+        }
+        if hasSearchedCoordinators {
+            let start = writer.beginTaggedField(3)
+            try writer.writeArray(searchedCoordinators, compact: true)
             writer.insertSize(at: start)
         }
     }

@@ -51,6 +51,7 @@ public struct TransactionLogValue: KafkaMessage {
     public var clientId: String = ""
     public var clientHost: String = ""
     public var lastProducerEpoch: Int16 = -1
+    public var firstEpochWithoutAbort: Int16 = -1
 
     public init() {}
 
@@ -69,6 +70,7 @@ public struct TransactionLogValue: KafkaMessage {
         clientId: String = "",
         clientHost: String = "",
         lastProducerEpoch: Int16 = -1,
+        firstEpochWithoutAbort: Int16 = -1,
     ) {
         self.producerId = producerId
         self.previousProducerId = previousProducerId
@@ -84,6 +86,7 @@ public struct TransactionLogValue: KafkaMessage {
         self.clientId = clientId
         self.clientHost = clientHost
         self.lastProducerEpoch = lastProducerEpoch
+        self.firstEpochWithoutAbort = firstEpochWithoutAbort
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -106,6 +109,7 @@ public struct TransactionLogValue: KafkaMessage {
                 case 10000: clientId = try field.string(compact: true)
                 case 10001: clientHost = try field.string(compact: true)
                 case 10002: lastProducerEpoch = try field.int16()
+                case 10003: firstEpochWithoutAbort = try field.int16()
                 default: return false
                 }
                 return true
@@ -135,7 +139,8 @@ public struct TransactionLogValue: KafkaMessage {
             let hasClientId = !clientId.isEmpty
             let hasClientHost = !clientHost.isEmpty
             let hasLastProducerEpoch = lastProducerEpoch != -1
-            writer.writeTagCount(hasPreviousProducerId, hasNextProducerId, hasClientTransactionVersion, hasNextProducerEpoch, hasClientId, hasClientHost, hasLastProducerEpoch)
+            let hasFirstEpochWithoutAbort = firstEpochWithoutAbort != -1
+            writer.writeTagCount(hasPreviousProducerId, hasNextProducerId, hasClientTransactionVersion, hasNextProducerEpoch, hasClientId, hasClientHost, hasLastProducerEpoch, hasFirstEpochWithoutAbort)
             if hasPreviousProducerId {
                 let start = writer.beginTaggedField(0)
                 writer.write(previousProducerId)
@@ -169,6 +174,11 @@ public struct TransactionLogValue: KafkaMessage {
             if hasLastProducerEpoch {
                 let start = writer.beginTaggedField(10002)
                 writer.write(lastProducerEpoch)
+                writer.insertSize(at: start)
+            }
+            if hasFirstEpochWithoutAbort {
+                let start = writer.beginTaggedField(10003)
+                writer.write(firstEpochWithoutAbort)
                 writer.insertSize(at: start)
             }
         }
