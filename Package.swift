@@ -327,13 +327,15 @@ let featuresTargets: [Target] = [
             "Metadata", "ObjectStorage", "Records",
         ], release: .size),
     tests(
-        "Features/Remote/RemoteStorage", ["Bytes", "LogStorage", "MartletConfiguration", "Metadata", "ObjectStorage"]),
+        "Features/Remote/RemoteStorage",
+        ["Bytes", "Clocks", "LogStorage", "MartletConfiguration", "Metadata", "ObjectStorage", "Records"]),
     library(
         "Features/Remote/RemoteService",
         [
             "Authorization", "BrokerCore", "Bytes", "Controller", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
             "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "ObjectStorage", "ObjectStoreGateway", "Partitions", "PlainText", "RemoteStorage", "Replication", "Runtime",
+            "TransactionService",
         ], release: .unoptimized),
     library("Features/Balancer/Balancing", ["BugInjection", "Bytes", "PlainText"], release: .size),
     tests("Features/Balancer/Balancing", ["Bytes"]),

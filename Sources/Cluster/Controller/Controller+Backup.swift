@@ -159,10 +159,17 @@ extension Controller {
         return ControllerResult(records: pendingRecoveryRecords(of: partition), reply: ())
     }
 
+    /// Lets the partitions that recover now skip the records that are damaged in the bucket.
+    public func skipDamageInRecoveries() -> ControllerResult<ControllerError?> {
+        var changes = image.remote.sortedPointers.filter { $0.pointer.recovery?.skipsDamage == false }
+        for index in changes.indices { changes[index].pointer.recovery?.skipsDamage = true }
+        return ControllerResult(records: RemoteRecord.records(of: changes).map { .remote($0) }, reply: nil)
+    }
+
     /// Lets a leader serve that has brought its log in line with the bucket.
     ///
-    /// - Parameter hasRecords: false if the leader has not downloaded them, because the topic's backup was turned off.
-    ///   The pointer no longer fits the log then, and is removed.
+    /// - Parameter hasRecords: false if the leader has not downloaded them, because the topic's backup was turned off
+    ///   or it has skipped damage. The pointer no longer fits the log then, and is removed.
     public func endRecovery(
         of partition: TopicIDPartition, leaderEpoch: LeaderEpoch, hasRecords: Bool
     ) -> ControllerResult<Void> {

@@ -7,6 +7,8 @@ public enum BackupAction: Int8, Sendable {
     case disable
     /// Go on in a new store, and keep what the old one has. Only the controller does that.
     case claim
+    /// Let the partitions that recover from the bucket skip what is damaged there.
+    case skipDamage
 }
 
 /// The values of `ManageBackupResponse.state`.

@@ -479,4 +479,4 @@ def test_the_page_leads_to_a_tested_restore(tmp_path):
     script = script.replace("9092", str(reserve_port())).replace("9093", str(reserve_port()))
     printed = run_script_with_servers(script, tmp_path)
     assert printed.count("order 1\norder 2\n") == 1
-    assert len(os.listdir(tmp_path / "backups/stores")) == 1
+    assert len({name[:16] for name in os.listdir(tmp_path / "backups/stores")}) == 1

@@ -528,7 +528,7 @@ def test_a_clone_keeps_its_tiered_records_when_it_claims_a_store(make_broker, ti
     produce(clone, "events", ["of the clone"])
     offload(clone)
     assert checkpoint(clone)["store"] != store
-    assert len(list((backup.folder / store).glob("pins/*"))) == 1
+    assert [len(listed["pinnedBy"]) for listed in backup.stores()] == [1, 0]
     assert values(clone, "events") == [*numbers(0, 10), "of the clone"]
     assert checkpoint(original)["store"] == store
 

@@ -201,9 +201,11 @@ package final class BackupModelRun: TimedModelRun {
     }
 
     private func delayCuts(at member: ClusterMember) throws {
+        // With the longer delay, the brokers freeze jointly.
+        let delay = Interval.milliseconds(life.isMultiple(of: 2) ? 80 : 30)
         driver.simulation.withNetworkFaults { faults in
             for other in site.members where other !== member {
-                faults.slowDown(from: other.address, to: member.address, by: .milliseconds(30))
+                faults.slowDown(from: other.address, to: member.address, by: delay)
             }
         }
         try driver.pass(.seconds(2))

@@ -10,6 +10,7 @@
 /// | | A broker's protections and whether it has a bucket, in version 2 of its registration. |
 /// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |
 /// | | A version byte in the cursors and event ids of the HTTP API. |
+/// | 2 | The steps of BackupRound for distant brokers and for open transactions. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -34,6 +35,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether the cursors and event ids of the HTTP API begin with a version.
     public var hasVersionedCursors: Bool { self >= .one }
+
+    /// Whether brokers ask each other to freeze together, and for the outcomes of open transactions.
+    public var hasBackupPeerSteps: Bool { self >= .two }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

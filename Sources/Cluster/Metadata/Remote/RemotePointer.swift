@@ -79,17 +79,21 @@ public struct RemotePointer: Sendable, Equatable {
 
 /// What a leader has to do after it has downloaded the records that it lacked.
 public struct PendingRecovery: Sendable, Equatable {
-    /// Whether it aborts the transactions that are open in its log, because their markers may be lost. Otherwise:
+    /// Whether it ends the transactions that are open in its log, because their markers may be lost. Otherwise:
     ///
     /// 1. A producer writes offset 5, the bucket gets it, and the transaction is aborted by a marker at offset 6.
     /// 2. All replicas are lost. The new leader downloads offset 5, and takes the transaction for open.
     /// 3. The producer's next transaction commits, and its marker makes offset 5 visible.
     ///
+    /// They are aborted, unless their coordinators know them to be committed.
     /// After the restore of a complete point no marker is lost, and the coordinators end these transactions.
     public var abortsTransactions: Bool
     /// The log is advanced to this offset if it ends earlier. Groups may have committed offsets up to there, and would
     /// skip new records that got lower ones.
     public var minimumEndOffset: Int64
+    /// Whether an operator has accepted the loss of the records that are damaged in the bucket. A broker that does not know
+    /// this flag ignores it, and does not serve the partition.
+    public var skipsDamage = false
 
     public init(abortsTransactions: Bool, minimumEndOffset: Int64 = 0) {
         self.abortsTransactions = abortsTransactions

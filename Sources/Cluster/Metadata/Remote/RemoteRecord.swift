@@ -115,6 +115,7 @@ extension PointerChange {
         static let hasObject = Flags(rawValue: 4)
         static let hasRecovery = Flags(rawValue: 8)
         static let isTiered = Flags(rawValue: 16)
+        static let skipsDamage = Flags(rawValue: 32)
     }
 
     fileprivate func encode(after previous: PointerChange?, into writer: inout ByteWriter) {
@@ -125,6 +126,7 @@ extension PointerChange {
             if manifest.object != previous?.pointer.manifest?.object { flags.insert(.hasObject) }
         }
         if pointer.recovery != nil { flags.insert(.hasRecovery) }
+        if pointer.recovery?.skipsDamage == true { flags.insert(.skipsDamage) }
         if pointer.isTiered { flags.insert(.isTiered) }
 
         writer.write(flags.rawValue)
@@ -162,6 +164,7 @@ extension PointerChange {
         if flags.contains(.hasRecovery) {
             pointer.recovery = PendingRecovery(
                 abortsTransactions: try cursor.bool(), minimumEndOffset: try cursor.naturalNumber())
+            pointer.recovery?.skipsDamage = flags.contains(.skipsDamage)
         }
         pointer.isTiered = flags.contains(.isTiered)
         if pointer.isTiered { pointer.maxTimestamp = try cursor.varlong() }

@@ -29,12 +29,29 @@ final class BrokerLinks: RoundParticipants {
             return shards.call(
                 0, { $0.serve(step, of: round, timeLimitMs: timeLimitMs, completion: $1) }, completion: completion)
         }
-        guard let connection = connections.connection(to: broker) else {
-            return completion(StepResponse(problem: "it has no listener for other brokers"))
-        }
         let request = BackupRoundRequest(
             step: step.rawValue, store: Int64(bitPattern: round.store.rawValue), round: round.number,
             timeLimitMs: Int32(clamping: timeLimitMs))
+        send(request, to: broker, timeoutMs: timeoutMs, completion: completion)
+    }
+
+    func send(
+        _ step: JointFreezeStep, of round: RoundID, to broker: BrokerImage, timeoutMs: Int64,
+        completion: @escaping (StepResponse) -> Void
+    ) {
+        guard broker.id != context.nodeID else {
+            return shards.call(0, { $0.jointFreeze.serve(step, of: round, completion: $1) }, completion: completion)
+        }
+        send(BackupRoundRequest(step, of: round), to: broker, timeoutMs: timeoutMs, completion: completion)
+    }
+
+    private func send(
+        _ request: BackupRoundRequest, to broker: BrokerImage, timeoutMs: Int64,
+        completion: @escaping (StepResponse) -> Void
+    ) {
+        guard let connection = connections.connection(to: broker) else {
+            return completion(StepResponse(problem: "it has no listener for other brokers"))
+        }
         connection.send(request, deadline: loop.now + .milliseconds(timeoutMs)) { result in
             switch result {
             case .success(let response): completion(StepResponse(response))

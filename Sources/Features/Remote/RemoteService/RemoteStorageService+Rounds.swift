@@ -18,16 +18,24 @@ extension RemoteStorageService {
         switch step {
         case .ping:
             ping(completion: completion)
-        case .freeze, .cut:
-            onAllShards(failure: "it is stopping", completion: completion) { service in
-                service.cuts.take(for: round, freezes: step == .freeze)
-            }
+        case .freeze:
+            freezeShards(for: round, completion: completion)
+        case .cut:
+            onAllShards(failure: "it is stopping", completion: completion) { $0.cuts.take(for: round, freezes: false) }
         case .release:
-            let failure = "the other brokers were not frozen within \(ShardCuts.longestFreeze.milliseconds) ms"
-            onAllShards(failure: failure, completion: completion) { $0.cuts.release(round) }
+            releaseShards(of: round, completion: completion)
         case .upload:
             upload(round, timeLimitMs: timeLimitMs, completion: completion)
         }
+    }
+
+    func freezeShards(for round: RoundID, completion: @escaping (StepResponse) -> Void) {
+        onAllShards(failure: "it is stopping", completion: completion) { $0.cuts.take(for: round, freezes: true) }
+    }
+
+    func releaseShards(of round: RoundID, completion: @escaping (StepResponse) -> Void) {
+        let failure = "the other brokers were not frozen within \(ShardCuts.longestFreeze.milliseconds) ms"
+        onAllShards(failure: failure, completion: completion) { $0.cuts.release(round) }
     }
 
     private func ping(completion: @escaping (StepResponse) -> Void) {

@@ -21,6 +21,8 @@ package final class RemoteStorageService: ShardService {
     let peers: Peers<RemoteStorageService>
     let cuts: ShardCuts
     let recoveries: ShardRecoveries
+    let transactions: TransactionOutcomes
+    private(set) lazy var jointFreeze = JointFreeze(service: self, loop: loop)
     private let loop: EventLoop
     /// nil without `martlet.remote.url`.
     private var remoteLogs: ShardRemoteLogs?
@@ -44,6 +46,7 @@ package final class RemoteStorageService: ShardService {
             host: shard.partitions, view: shard.view, loop: shard.loop,
             longestUpload: .milliseconds(shared?.settings.uploadTimeoutMs ?? 0))
         recoveries = ShardRecoveries(view: shard.view, loop: shard.loop, peers: peers)
+        transactions = TransactionOutcomes(shard: shard)
         guard shared != nil else { return }
         remoteLogs = ShardRemoteLogs(service: self, loop: shard.loop)
         shard.partitions.remoteLogs = remoteLogs
@@ -76,7 +79,11 @@ package final class RemoteStorageService: ShardService {
         }
     }
 
-    package func metadataChanged(_: ClusterDelta) { sendMetadataToWorker() }
+    package func metadataChanged(_: ClusterDelta) {
+        transactions.connections.update(view.image)
+        jointFreeze.connections.update(view.image)
+        sendMetadataToWorker()
+    }
 
     private func sendMetadataToWorker() {
         worker?.post { [image = view.image] in $0.update(image) }
@@ -88,6 +95,8 @@ package final class RemoteStorageService: ShardService {
         hasEnded = true
         cuts.end()
         recoveries.end()
+        transactions.connections.end()
+        jointFreeze.connections.end()
         worker.take()?.post { $0.stop() }
         for (_, end) in exchange(&waitingCalls, with: [:]).sorted(by: { $0.key < $1.key }) { end() }
     }

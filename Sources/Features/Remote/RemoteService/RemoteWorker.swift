@@ -78,6 +78,7 @@ final class RemoteWorker {
         driverParts = RoundDriver.Parts(
             nodeID: context.nodeID, clusterID: context.identity.id, settings: setup.settings, bucket: bucket,
             metadata: self.shards, participants: links)
+        recoveries.onLoss = { [unowned self] in report($1, of: $0) }
     }
 
     // MARK: Jobs
@@ -178,6 +179,23 @@ final class RemoteWorker {
                 metadata: ["count": .init(outcome.damage.count), "first": "\(first)"])
         case .collectionEnded(.failure(let error)):
             log.warning("expired objects could not be deleted", metadata: ["error": "\(error)"])
+        }
+    }
+
+    private func report(_ loss: PartitionLoss, of partition: TopicIDPartition) {
+        let name = image.topics.name(of: partition)
+        for (offsets, error) in loss.ranges {
+            log.error(
+                "skipped records that are damaged in the bucket",
+                metadata: [
+                    "partition": "\(name)", "first": .init(offsets.lowerBound), "last": .init(offsets.upperBound - 1),
+                    "error": "\(error)",
+                ])
+        }
+        for offset in loss.abortedTransactions {
+            log.error(
+                "aborted a transaction whose marker may have been skipped",
+                metadata: ["partition": "\(name)", "first": .init(offset)])
         }
     }
 

@@ -116,11 +116,13 @@ final class ShardRecoveringLog: RecoveringLog {
     }
 
     func compare(with ends: [RecordEnd], completion: @escaping RemoteCompletion<LogComparison>) {
-        withPartition(completion: completion) { hosted, reply in
+        withPartition(completion: completion) { _, hosted, reply in
             let common = ends.filter { hosted.recovery.hasRecords(before: $0.offset, lastEpoch: $0.lastEpoch) }
-            let comparison = LogComparison(
+            var comparison = LogComparison(
                 commonEnd: common.map(\.offset).max(), offsets: hosted.log.localStartOffset..<hosted.log.logEndOffset,
                 isCompacted: hosted.log.isCompacted, isTiered: hosted.log.tier != nil)
+            comparison.lastEpoch = hosted.log.leaderEpoch(at: hosted.log.logEndOffset - 1) ?? .unknown
+            comparison.openTransactions = hosted.log.openTransactions
             reply(.success(comparison))
         }
     }
@@ -129,8 +131,8 @@ final class ShardRecoveringLog: RecoveringLog {
         change(completion: completion) { $0.truncate(to: offset, completion: $1) }
     }
 
-    func restart(at offset: Int64, completion: @escaping RemoteCompletion<Void>) {
-        change(completion: completion) { $0.restart(at: offset, completion: $1) }
+    func restart(at offset: Int64, keepsRecords: Bool, completion: @escaping RemoteCompletion<Void>) {
+        change(completion: completion) { $0.restart(at: offset, keepsRecords: keepsRecords, completion: $1) }
     }
 
     func restartAtEndOfTier(completion: @escaping RemoteCompletion<Void>) {
@@ -142,21 +144,36 @@ final class ShardRecoveringLog: RecoveringLog {
     }
 
     func finish(_ pending: PendingRecovery, offsets: Range<Int64>, completion: @escaping RemoteCompletion<Void>) {
-        change(completion: completion) { $0.finish(pending, offsets: offsets, completion: $1) }
+        let resolved: RemoteCompletion<Set<Int64>> = { [self] result in
+            switch result {
+            case .success(let committed):
+                change(completion: completion) {
+                    $0.finish(pending, committing: committed, offsets: offsets, completion: $1)
+                }
+            case .failure(let error):
+                completion(.failure(error))
+            }
+        }
+        guard pending.abortsTransactions else { return resolved(.success([])) }
+        withPartition(completion: resolved) { service, hosted, reply in
+            service.transactions.findCommitted(in: hosted, completion: reply)
+        }
     }
 
     private func change(
         completion: @escaping RemoteCompletion<Void>,
         _ step: @escaping @Sendable (PartitionRecovery, _ done: @escaping (Bool) -> Void) -> Void
     ) {
-        withPartition(completion: completion) { hosted, reply in
+        withPartition(completion: completion) { _, hosted, reply in
             step(hosted.recovery) { reply($0 ? .success(()) : .failure(.logNotChanged)) }
         }
     }
 
     private func withPartition<Value: Sendable>(
         completion: @escaping RemoteCompletion<Value>,
-        _ work: @escaping @Sendable (HostedPartition, _ reply: @escaping RemoteCompletion<Value>) -> Void
+        _ work:
+            @escaping @Sendable (RemoteStorageService, HostedPartition, _ reply: @escaping RemoteCompletion<Value>) ->
+            Void
     ) {
         channel.call(
             channel.shard(of: key),
@@ -164,7 +181,7 @@ final class ShardRecoveringLog: RecoveringLog {
                 guard let hosted = service.recoveries.partition(key, ofAttempt: attempt) else {
                     return reply(.failure(.notLeader))
                 }
-                work(hosted, reply)
+                work(service, hosted, reply)
             }, completion: completion)
     }
 }

@@ -63,11 +63,19 @@ final class ShardCuts {
         return true
     }
 
-    /// Ends the freeze. False if it has ended already, so that the high watermarks may have moved since the cut.
+    /// Ends the freeze. False if it has ended already, and a high watermark has moved since the cut.
     func release(_ round: RoundID) -> Bool {
-        guard cut?.round == round, cut?.phase == .frozen else { return false }
+        guard let cut, cut.round == round else { return false }
+        guard cut.phase == .frozen else { return cut.partitions.allSatisfy(isUnchanged) }
         enter(.waiting)
         return true
+    }
+
+    /// A leader's high watermark never falls, so an equal one has been the same all the time.
+    private func isUnchanged(since cut: PartitionCut) -> Bool {
+        let key = cut.partition.key
+        guard let hosted = host.topics.hosted(key.topicID, key.partition) else { return false }
+        return hosted.led == cut.partition && hosted.replica.highWatermark == cut.offsets.upperBound
     }
 
     /// Returns nil if the shard does not have the cut of this round.

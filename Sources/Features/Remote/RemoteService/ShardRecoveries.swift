@@ -90,10 +90,9 @@ final class ShardRecoveries {
                 "recovered a partition from the bucket", at: loop.now,
                 metadata: ["partition": "\(name)", "end": .init(attempt.pointer.offsets.upperBound)])
         case .failure(let error) where attempt.hosted.recovery.isActive:
-            failures[key] = "\(name) cannot recover from the bucket: \(error)"
             let advice =
-                error.isDamage
-                ? ". To give up its records in the bucket, set martlet.remote.backup.enable=false on its topic" : ""
+                error.isDamage ? ". To go on without the damaged records, run 'martlet remote skip-damage'" : ""
+            failures[key] = "\(name) cannot recover from the bucket: \(error)\(advice)"
             log.error(
                 "a partition does not serve yet, because it cannot recover from the bucket\(advice)", at: loop.now,
                 metadata: ["partition": "\(name)", "error": "\(error)"])

@@ -21,6 +21,10 @@ public enum RemoteError: Error, Sendable, Equatable, CustomStringConvertible {
     var isOfRequest: Bool { if case .request = self { true } else { false } }
 }
 
+extension Result where Failure == RemoteError {
+    var isDamage: Bool { if case .failure(let error) = self { error.isDamage } else { false } }
+}
+
 public typealias RemoteCompletion<Value> = (Result<Value, RemoteError>) -> Void
 
 /// Makes the completion of one step of an operation. A failure ends the operation, and a value goes on to `next`.

@@ -2,6 +2,7 @@ import MartletBugInjection
 public import MartletBytes
 import MartletDiskScheduler
 import MartletLogStorage
+import MartletLogging
 public import MartletMetadata
 import MartletRecords
 import MartletReplication
@@ -16,8 +17,6 @@ extension HostedPartition {
 ///
 /// Each completion gets whether the step has succeeded. A step that appends has to begin before the writes of a tick.
 public struct PartitionRecovery {
-    /// The largest gap between two batches, about what a segment's indexes can express.
-    private static let longestGap = Int64(Int32.max)
     private static let syncPollInterval = Interval.milliseconds(2)
 
     let hosted: HostedPartition
@@ -40,26 +39,58 @@ public struct PartitionRecovery {
     /// that have a record of the same leader epoch at the same offset are equal up to there (KIP-101).
     public func hasRecords(before end: Int64, lastEpoch: LeaderEpoch) -> Bool {
         guard log.logEndOffset >= end else { return false }
+        // No local batch could confirm what the leader epochs say of an earlier offset.
+        guard end > log.localStartOffset else { return true }
         guard lastEpoch != .unknown, let epoch = log.leaderEpoch(at: end - 1) else { return true }
         return epoch == lastEpoch
     }
 
-    /// Removes the records from `offset` on.
+    /// Moves the records from `offset` on into `.cut` files.
     public func truncate(to offset: Int64, completion: @escaping (Bool) -> Void) {
-        runTruncation(to: .end(offset), completion: completion)
+        removeRecords(to: .end(offset), keepsRecords: true, completion: completion)
     }
 
     /// Removes all records. The log then begins at `offset`.
-    public func restart(at offset: Int64, completion: @escaping (Bool) -> Void) {
-        runTruncation(to: .beginning(offset), completion: completion)
+    ///
+    /// - Parameter keepsRecords: whether they stay in `.cut` files.
+    public func restart(at offset: Int64, keepsRecords: Bool, completion: @escaping (Bool) -> Void) {
+        removeRecords(to: .beginning(offset), keepsRecords: keepsRecords, completion: completion)
     }
 
-    /// Removes all records from the disk. The log then goes on where its tier ends.
+    /// Moves all local records into `.cut` files. The log then goes on where its tier ends.
     public func restartAtEndOfTier(completion: @escaping (Bool) -> Void) {
-        runTruncation(to: .endOfTier, completion: completion)
+        removeRecords(to: .endOfTier, keepsRecords: log.logEndOffset > log.localStartOffset, completion: completion)
     }
 
-    private func runTruncation(to target: PartitionTruncation.Target, completion: @escaping (Bool) -> Void) {
+    /// A log that reaches the pointer's end differs from the bucket only according to its leader epochs. They come from a
+    /// derived file, so the batch itself has to confirm the difference.
+    private func removeRecords(
+        to target: PartitionTruncation.Target, keepsRecords: Bool, completion: @escaping (Bool) -> Void
+    ) {
+        let pointer = resources.image.remote[hosted.key]
+        let lastOffset = pointer.offsets.upperBound - 1
+        let leaderEpoch = hosted.replica.leaderEpoch
+        guard lastOffset >= log.localStartOffset, lastOffset < log.logEndOffset, pointer.recovery?.skipsDamage != true
+        else {
+            return runTruncation(to: target, keepsRecords: keepsRecords, completion: completion)
+        }
+        hosted.backup.read(lastOffset..<log.logEndOffset, maximumBytes: 1) { result in
+            guard hosted.replica.leaderEpoch == leaderEpoch else { return completion(false) }
+            let bytes = (try? result.get())?.bytes ?? []
+            let header = bytes.withUnsafeBytes { try? RecordBatchHeader($0) }
+            if let header, LeaderEpoch(header.partitionLeaderEpoch) != pointer.lastEpoch {
+                return runTruncation(to: target, keepsRecords: keepsRecords, completion: completion)
+            }
+            resources.log.error(
+                "the leader epochs of a log differ from the bucket, but no batch confirms that: restart the broker, or run 'martlet remote skip-damage' to take the bucket's records",
+                metadata: ["directory": "\(log.directory)", "offset": .init(lastOffset)])
+            completion(false)
+        }
+    }
+
+    private func runTruncation(
+        to target: PartitionTruncation.Target, keepsRecords: Bool, completion: @escaping (Bool) -> Void
+    ) {
         guard isActive, !hosted.status.isTruncatingForRecovery else { return completion(false) }
         hosted.status.isTruncatingForRecovery = true
         let truncation = PartitionTruncation(hosted, target, resources) { isTruncated in
@@ -67,6 +98,7 @@ public struct PartitionRecovery {
             completion(isTruncated)
             if isActive { resources.host.assignRole(hosted) }
         }
+        truncation.keepsRecords = keepsRecords
         truncation.begin()
     }
 
@@ -86,9 +118,15 @@ public struct PartitionRecovery {
 
     /// Does what is left when the log has the bucket's records, and makes all of it durable.
     ///
-    /// - Parameter offsets: those of the pointer. The records before them are deleted.
-    public func finish(_ pending: PendingRecovery, offsets: Range<Int64>, completion: @escaping (Bool) -> Void) {
-        let batches = closingBatches(for: pending, minimumEnd: max(pending.minimumEndOffset, offsets.upperBound))
+    /// - Parameters:
+    ///   - committed: the producers whose open transactions get a commit marker in place of an abort marker.
+    ///   - offsets: those of the pointer. The records before them are deleted.
+    public func finish(
+        _ pending: PendingRecovery, committing committed: Set<Int64>, offsets: Range<Int64>,
+        completion: @escaping (Bool) -> Void
+    ) {
+        let minimumEnd = max(pending.minimumEndOffset, offsets.upperBound)
+        let batches = closingBatches(for: pending, committing: committed, minimumEnd: minimumEnd)
         append(batches, at: log.logEndOffset) { isAppended in
             guard isAppended else { return completion(false) }
             sync(upTo: log.logEndOffset) { isSynced in
@@ -99,57 +137,31 @@ public struct PartitionRecovery {
         }
     }
 
-    /// Builds the abort markers, and the empty batches that advance the log to `minimumEnd`.
-    private func closingBatches(for pending: PendingRecovery, minimumEnd: Int64) -> [UInt8] {
+    /// Builds the markers, and the empty batches that advance the log to `minimumEnd`.
+    private func closingBatches(for pending: PendingRecovery, committing committed: Set<Int64>, minimumEnd: Int64)
+        -> [UInt8]
+    {
         let firstOwnOffset = hosted.isReadOnly ? hosted.status.mirrorFence?.firstOwnOffset : nil
         // A mirror gets the markers and the missing records from its source, or writes them when it is promoted.
         if let firstOwnOffset, minimumEnd < firstOwnOffset { return [] }
-        var batches: [UInt8] = []
-        var end = log.logEndOffset
-        func add(_ batch: [UInt8], at offset: Int64) {
-            batches += Self.placing(batch, at: offset, epoch: hosted.replica.leaderEpoch)
-            end = offset + 1
-        }
-        func advance(to offset: Int64) {
-            // An epoch begins with its first batch. Behind a gap, a former leader would keep the records that it has in that gap.
-            if batches.isEmpty, end < offset { add(Self.emptyBatch, at: end) }
-            while end < offset { add(Self.emptyBatch, at: min(offset - 1, end + Self.longestGap)) }
-        }
-
+        let timestamp = resources.loop.wallTime.timestamp
+        var filler = FillerBatches(at: log.logEndOffset, leaderEpoch: hosted.replica.leaderEpoch)
         if pending.abortsTransactions || firstOwnOffset != nil, !PlantedBug.recoveryLeavesTransactionsOpen.isOn {
-            for producer in log.openTransactions { add(abortMarker(for: producer), at: end) }
+            for producer in log.openTransactions {
+                let marker = EndTransactionMarker(
+                    committed.contains(producer.id) ? .commit : .abort,
+                    coordinatorEpoch: max(producer.coordinatorEpoch, 0))
+                filler.add(
+                    marker: marker.batch(producerId: producer.id, producerEpoch: producer.epoch, timestamp: timestamp))
+            }
         }
         if let firstOwnOffset {
             // The topic was promoted, and the log lacks the end of its mirrored part.
-            advance(to: firstOwnOffset - 1)
-            add(
-                MirrorEndMarker.batch(timestamp: resources.loop.wallTime.timestamp).withUnsafeBytes { Array($0) },
-                at: end)
+            filler.advance(to: firstOwnOffset - 1)
+            filler.add(marker: MirrorEndMarker.batch(timestamp: timestamp))
         }
-        advance(to: minimumEnd)
-        return batches
-    }
-
-    private func abortMarker(for producer: Log.Producer) -> [UInt8] {
-        let marker = EndTransactionMarker(.abort, coordinatorEpoch: max(producer.coordinatorEpoch, 0))
-        let batch = marker.batch(
-            producerId: producer.id, producerEpoch: producer.epoch, timestamp: resources.loop.wallTime.timestamp)
-        return batch.withUnsafeBytes { Array($0) }
-    }
-
-    private static var emptyBatch: [UInt8] {
-        var batch = [UInt8](repeating: 0, count: RecordBatchHeader.size)
-        batch.withUnsafeMutableBytes { RecordBatchHeader(emptyAt: 0, leaderEpoch: -1).store(in: $0) }
-        return batch
-    }
-
-    private static func placing(_ batch: [UInt8], at offset: Int64, epoch: LeaderEpoch) -> [UInt8] {
-        var placed = batch
-        placed.withUnsafeMutableBytes { memory in
-            guard var storable = try? StorableBatch(memory) else { preconditionFailure("a new batch is whole") }
-            storable.assign(baseOffset: offset, partitionLeaderEpoch: epoch.rawValue)
-        }
-        return placed
+        filler.advance(to: minimumEnd)
+        return filler.bytes
     }
 
     /// A topic that does not sync before it acknowledges would otherwise lose the download in a power failure, after the

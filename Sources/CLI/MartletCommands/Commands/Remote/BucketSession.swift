@@ -62,13 +62,18 @@ struct BucketSession {
     /// The stores at the URL, or the one that `--store` names.
     func listStores() throws -> [StoreIdentity] {
         let all = try listAllStores()
-        guard !all.isEmpty else { throw RemoteError.other("\(options.url) has no backup") }
-        guard let wanted = options.store else { return all }
-        guard let store = all.first(where: { $0.id == wanted }) else {
+        guard let wanted = options.store else {
+            guard !all.isEmpty else { throw RemoteError.other("\(options.url) has no backup") }
+            return all
+        }
+        if let store = all.first(where: { $0.id == wanted }) { return [store] }
+        do {
+            // A store whose identity is lost is not listed.
+            return [try run { $0.readIdentity(of: wanted, completion: $1) }]
+        } catch RemoteError.other {
             throw RemoteError.other(
                 "\(options.url) has no store \(wanted). 'martlet remote points' lists those that it has")
         }
-        return [store]
     }
 
     /// This is the first request of every command, so it is the one that meets a wrong bucket or key.

@@ -17,6 +17,7 @@ struct RemoteCommand: ParsableCommand {
             subcommands: [
                 RemoteCheckCommand.self, RemoteStatusCommand.self, RemoteCheckpointCommand.self,
                 RemotePointsCommand.self, RemoteVerifyCommand.self, RemoteRestoreCommand.self,
+                RemoteSkipDamageCommand.self,
                 RemoteDisableCommand.self, RemoteEnableCommand.self, RemoteClaimCommand.self, RemoteRemoveCommand.self,
             ], seeAlso: ["martlet doctor"])
     }

@@ -51,7 +51,7 @@ struct RemoteRestoreCommand: ParsableCommand {
     @Flag(help: "Also take a partial point, in which transactions may be incomplete.")
     var allowPartial = false
     @Flag(
-        help: "Also take a point with missing objects. Their partitions do not serve until you give up their records.")
+        help: "Also take a damaged point. Read all its records, and skip those that are missing or corrupt.")
     var allowDamage = false
     @Flag(help: "Write nothing to the bucket, because it is a read-only copy. No cluster may delete from it meanwhile.")
     var noPin = false
@@ -82,13 +82,15 @@ struct RemoteRestoreCommand: ParsableCommand {
             ClusterRestore(from: store, in: bucket).choose(
                 selection, allowsPartial: allowPartial, allowsDamage: allowDamage, completion: completion)
         }
+        var losses: [TopicIDPartition: PartitionLoss] = [:]
+        if allowDamage { losses = try session.run { LossForecast(of: choice.point, in: $0).run(completion: $1) } }
         let retention = RestoredRetention(of: choice.point)
         let expired: [ExpiredRecords] = try session.run { bucket, completion in
             ExpiryForecast(of: choice.point, in: bucket, now: now).run(with: retention, completion: completion)
         }
         let retentionPlan = RetentionPlan(
             retention, expired: expired, keepsExpired: keepExpired, pointTime: choice.point.name.time, now: now)
-        let plan = RestorePlan(choice: choice, target: target, retention: retentionPlan, now: now)
+        let plan = RestorePlan(choice: choice, losses: losses, target: target, retention: retentionPlan, now: now)
         if output.json { terminal.writeError(plan.text) } else { try terminal.write(plan.text) }
         guard !dryRun else {
             let subject: KeyValuePairs<String, JSON?> = [
@@ -103,7 +105,7 @@ struct RemoteRestoreCommand: ParsableCommand {
         let image: ClusterImage = try session.run { bucket, completion in
             ClusterRestore(from: store, in: bucket).prepare(
                 choice.point, for: target, retention: retentionPlan.settings, url: "\(options.url)",
-                writesToBucket: !noPin, completion: completion)
+                writesToBucket: !noPin, skippingDamageOf: Set(losses.keys), completion: completion)
         }
         let newStore = image.remote.store.map { "\($0.id)" } ?? ""
         do {

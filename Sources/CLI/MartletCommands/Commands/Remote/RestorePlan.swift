@@ -12,6 +12,7 @@ struct RestorePlan {
     private static let namedTopics = 20
 
     let choice: ClusterRestore.Choice
+    let losses: [TopicIDPartition: PartitionLoss]
     let target: RestoreTarget
     let retention: RetentionPlan
     let now: WallTime
@@ -45,9 +46,14 @@ struct RestorePlan {
             if !items.isEmpty { lines += ["\(title):"] + items.map { "  \($0)" } }
         }
         add("These newer points are damaged", choice.damagedPoints.map { "\($0.name): \($0.problem)" })
+        add("These records are lost, and are skipped", lostRecords)
+        add("These transactions are aborted, because their markers may be among them", abortedTransactions)
         add(
-            "These records are lost. Their partitions do not serve until their topics get martlet.remote.backup.enable=false",
-            choice.damage.map(\.description))
+            "The lost records of these compacted topics may include tombstones, so deleted keys and old values may be back",
+            damagedTopics.filter(isCompacted))
+        if damagedTopics.contains(TopicName.transactionState) {
+            lines.append("Each transaction without a marker is aborted, even if other partitions have committed it.")
+        }
         if !point.name.isComplete {
             lines.append(
                 "THIS POINT IS PARTIAL. Transactions may be incomplete, and groups may be ahead of their topics.")
@@ -69,6 +75,29 @@ struct RestorePlan {
         lines.append(retention.offsetsText)
         lines.append("Permissions and passwords that were revoked since that time are valid again.")
         return lines.map { "\($0.printable)\n" }.joined()
+    }
+
+    private var sortedLosses: [(name: String, loss: PartitionLoss)] {
+        losses.map { (name: image.topics.name(of: $0.key), loss: $0.value) }.sorted { $0.name < $1.name }
+    }
+
+    private var lostRecords: [String] {
+        sortedLosses.flatMap { name, loss in
+            loss.ranges.map { "\(name), offsets \($0.offsets.lowerBound) to \($0.offsets.upperBound - 1): \($0.error)" }
+        }
+    }
+
+    private var abortedTransactions: [String] {
+        sortedLosses.flatMap { name, loss in
+            loss.abortedTransactions.map { "\(name), the one that begins at offset \($0)" }
+        }
+    }
+
+    private var damagedTopics: [String] { Set(losses.keys.compactMap { image.topics[$0.topicID]?.name }).sorted() }
+
+    private func isCompacted(_ name: String) -> Bool {
+        let topic = retention.settings.topics.first { $0.name == name }
+        return TopicName.isAlwaysBackedUp(name) || topic?.mayBeCompacted == true
     }
 
     private var incompletePartitions: [String] {

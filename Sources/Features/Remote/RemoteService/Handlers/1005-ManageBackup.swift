@@ -35,6 +35,7 @@ enum ManageBackupHandler {
         case .checkpoint: checkpoint(context, service: service)
         case .claim: claim(context, service: service)
         case .enable: change(context, service: service) { $0.enableBackup() }
+        case .skipDamage: change(context, service: service) { $0.skipDamageInRecoveries() }
         case .disable: change(context, service: service) { $0.disableBackup(isForced: request.isForced) }
         }
     }

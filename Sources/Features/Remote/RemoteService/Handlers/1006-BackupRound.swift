@@ -14,6 +14,9 @@ enum BackupRoundHandler {
             return context.respond(BackupRoundResponse(denial))
         }
         let request = try context.decode(BackupRoundRequest.self)
+        if let step = PeerStep(rawValue: request.step) {
+            return service.serve(step, of: request, respond: context.respondLater())
+        }
         guard let step = RoundStep(rawValue: request.step), request.round > 0 else {
             return context.respond(BackupRoundResponse(ControllerError(.invalidRequest, "it does not know that step")))
         }

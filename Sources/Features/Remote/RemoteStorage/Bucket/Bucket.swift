@@ -72,7 +72,7 @@ public final class Bucket {
     }
 
     func delete(_ keys: [ObjectKey], completion: @escaping RemoteCompletion<Void>) {
-        keys.forEach(
+        keys.flatMap(\.withDuplicate).forEach(
             limit: Self.parallelRequests,
             { [store] key, done in store.delete(key) { done($0.mapError { .request(key, $0) }) } },
             completion: completion)
@@ -81,60 +81,62 @@ public final class Bucket {
     // MARK: Stores
 
     func listStoreIDs(completion: @escaping RemoteCompletion<[StoreID]>) {
-        list(below: BucketLayout.stores) { completion($0.map { $0.compactMap(\.storeID) }) }
+        listNames(below: BucketLayout.stores) { completion($0.map { $0.compactMap { StoreID(text: $0) } }) }
     }
 
-    /// Reads the identities of all stores, the oldest first. A corrupt one has only its id, because a restore needs no more.
+    /// Reads the identities of all stores, the oldest first.
     public func listStores(completion: @escaping RemoteCompletion<[StoreIdentity]>) {
-        var identities: [StoreIdentity] = []
-        let read = { [self] (id: StoreID, done: @escaping RemoteCompletion<Void>) in
-            readIdentity(of: id) { result in
-                if case .failure(let error) = result, !error.isDamage { return done(.failure(error)) }
-                identities.append(
-                    (try? result.get()) ?? StoreIdentity(id: id, clusterID: "", creationTime: 0, lender: nil))
-                done(.success(()))
-            }
-        }
-        let listed = orFail(completion) { (ids: [StoreID]) in
-            ids.forEach(limit: Self.parallelRequests, read) { result in
-                completion(result.map { identities.sorted { $0.creationTime < $1.creationTime } })
+        let listed = orFail(completion) { [self] (ids: [StoreID]) in
+            ids.map(limit: Self.parallelRequests, readIdentityOfKnownStore) { result in
+                completion(result.map { identities in identities.sorted { $0.creationTime < $1.creationTime } })
             }
         }
         listStoreIDs(completion: listed)
     }
 
-    func readIdentity(of id: StoreID, completion: @escaping RemoteCompletion<StoreIdentity>) {
+    /// A damaged identity has only its id, because a restore needs no more.
+    private func readIdentityOfKnownStore(_ id: StoreID, completion: @escaping RemoteCompletion<StoreIdentity>) {
         let key = BucketLayout.identity(of: id)
-        get(key) { result in
-            if case .failure(.missing(key)) = result {
-                let reason = "the bucket has no store \(id): it is another bucket, or the store was removed"
-                return completion(.failure(.other(reason)))
-            }
-            completion(result.flatMap { StoreIdentity.decode($0, of: key) })
+        getEither(key) { result in
+            let identity = result.flatMap { StoreIdentity.decode($0, of: key) }
+            completion(identity.isDamage ? .success(StoreIdentity(lost: id)) : identity)
+        }
+    }
+
+    /// Makes sure that the bucket has a store. If its identity is damaged, its restore points prove that.
+    public func readIdentity(of id: StoreID, completion: @escaping RemoteCompletion<StoreIdentity>) {
+        let lost = StoreIdentity(lost: id)
+        let listed = orFail(completion) { (points: PointList) in
+            let reason = "the bucket has no store \(id): it is another bucket, or the store was removed"
+            completion(points.all.isEmpty ? .failure(.other(reason)) : .success(lost))
+        }
+        readIdentityOfKnownStore(id) { [self] result in
+            guard result == .success(lost) else { return completion(result) }
+            listPoints(of: id, completion: listed)
         }
     }
 
     func write(_ identity: StoreIdentity, completion: @escaping RemoteCompletion<Void>) {
-        put(identity.encoded, at: BucketLayout.identity(of: identity.id), completion: completion)
+        putTwice(identity.encoded, at: BucketLayout.identity(of: identity.id), completion: completion)
     }
 
     // MARK: Points and pins
 
     /// Lists the restore points of a store.
     public func listPoints(of store: StoreID, completion: @escaping RemoteCompletion<PointList>) {
-        list(below: BucketLayout.points(of: store)) { result in
-            completion(result.map { PointList($0.compactMap { $0.key.segments.last.flatMap(PointName.init) }) })
+        listNames(below: BucketLayout.points(of: store)) { result in
+            completion(result.map { PointList($0.compactMap { PointName($0) }) })
         }
     }
 
     /// Lists the stores that have placed a pin in this one.
     public func listBorrowers(of store: StoreID, completion: @escaping RemoteCompletion<[StoreID]>) {
-        list(below: BucketLayout.pins(of: store)) { completion($0.map { $0.compactMap(\.storeID) }) }
+        listNames(below: BucketLayout.pins(of: store)) { completion($0.map { $0.compactMap { StoreID(text: $0) } }) }
     }
 
     /// Reads a restore point or a pin.
     func readPoint(at key: ObjectKey, completion: @escaping RemoteCompletion<RestorePoint>) {
-        get(key) { completion($0.flatMap { RestorePoint.decode($0, of: key) }) }
+        getEither(key) { completion($0.flatMap { RestorePoint.decode($0, of: key) }) }
     }
 
     // MARK: Manifests
@@ -196,9 +198,4 @@ extension ObjectRange {
     func verify(_ bytes: [UInt8]) -> Result<[UInt8], RemoteError> {
         bytes.checksum == checksum ? .success(bytes) : .failure(.damaged(object.key, reason: "is corrupt"))
     }
-}
-
-extension ListedObject {
-    /// The last segment of the key, for an identity or a pin.
-    fileprivate var storeID: StoreID? { key.segments.last.flatMap { StoreID(text: $0) } }
 }

@@ -24,6 +24,15 @@ struct ObjectFormat {
         return writer.bytes
     }
 
+    /// Whether the bytes are a frame of any kind with the right checksum.
+    static func isIntact(_ bytes: [UInt8]) -> Bool {
+        bytes.withUnsafeBytes { memory in
+            let content = UnsafeRawBufferPointer(rebasing: memory.dropLast(MemoryLayout<UInt32>.size))
+            var trailer = ByteCursor(UnsafeRawBufferPointer(rebasing: memory[content.count...]))
+            return !content.isEmpty && (try? trailer.uint32()) == CRC32C.of(content)
+        }
+    }
+
     /// - Parameters:
     ///   - key: for errors.
     ///   - fields: reads the fields of a version.
@@ -32,8 +41,7 @@ struct ObjectFormat {
     ) -> Result<Value, RemoteError> {
         bytes.withUnsafeBytes { memory in
             let content = UnsafeRawBufferPointer(rebasing: memory.dropLast(MemoryLayout<UInt32>.size))
-            var trailer = ByteCursor(UnsafeRawBufferPointer(rebasing: memory[content.count...]))
-            guard content.starts(with: signature.utf8), (try? trailer.uint32()) == CRC32C.of(content) else {
+            guard content.starts(with: signature.utf8), Self.isIntact(bytes) else {
                 return .failure(.damaged(key, reason: "is corrupt"))
             }
             do {

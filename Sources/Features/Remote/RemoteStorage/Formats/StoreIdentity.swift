@@ -2,7 +2,7 @@ import MartletBytes
 import MartletMetadata
 import MartletObjectStorage
 
-/// The first object of a store. A broker writes nothing into a bucket that lacks it, because that is another bucket.
+/// The first object of a store. A broker writes nothing into a bucket that lacks both it and the store's points, because that is another bucket.
 public struct StoreIdentity: Sendable, Equatable {
     public let id: StoreID
     /// Empty for the store of a restored cluster, which had no id yet. Its restore points have it.
@@ -33,6 +33,9 @@ public struct StoreIdentity: Sendable, Equatable {
 }
 
 extension StoreIdentity {
+    /// Stands in for an identity that cannot be read.
+    init(lost id: StoreID) { self.init(id: id, clusterID: "", creationTime: 0, lender: nil) }
+
     init(of store: RemoteStore, clusterID: String) {
         self.init(id: store.id, clusterID: clusterID, creationTime: store.creationTime, lender: store.lender)
     }

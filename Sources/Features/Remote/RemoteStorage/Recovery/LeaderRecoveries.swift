@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletController
+import MartletLogStorage
 import MartletMetadata
 
 /// The log of an elected leader that does not serve yet. A call fails once the recovery has been replaced or given up.
@@ -8,11 +9,13 @@ public protocol RecoveringLog: AnyObject {
     ///
     /// - Parameter ends: the offset after a record, and the record's leader epoch.
     func compare(with ends: [RecordEnd], completion: @escaping RemoteCompletion<LogComparison>)
-    /// Removes the records from `offset` on.
+    /// Moves the records from `offset` on into `.cut` files.
     func truncate(to offset: Int64, completion: @escaping RemoteCompletion<Void>)
     /// Removes all records. The log then begins at `offset`.
-    func restart(at offset: Int64, completion: @escaping RemoteCompletion<Void>)
-    /// Removes all records from the disk of a tiered log. It then goes on where the bucket ends.
+    ///
+    /// - Parameter keepsRecords: whether they stay in `.cut` files.
+    func restart(at offset: Int64, keepsRecords: Bool, completion: @escaping RemoteCompletion<Void>)
+    /// Moves all local records of a tiered log into `.cut` files. It then goes on where the bucket ends.
     func restartAtEndOfTier(completion: @escaping RemoteCompletion<Void>)
     /// Appends whole batches to a log that reaches `offset`.
     func append(_ batches: [UInt8], at offset: Int64, completion: @escaping RemoteCompletion<Void>)
@@ -26,6 +29,10 @@ public struct RecordEnd: Sendable {
     public let lastEpoch: LeaderEpoch
 }
 
+extension RecordEnd {
+    init(of pointer: RemotePointer) { self.init(offset: pointer.offsets.upperBound, lastEpoch: pointer.lastEpoch) }
+}
+
 public struct LogComparison: Sendable {
     /// The highest of the compared offsets up to which the log has the same records; nil if there is none.
     public let commonEnd: Int64?
@@ -35,6 +42,10 @@ public struct LogComparison: Sendable {
     public let isCompacted: Bool
     /// Whether the log reads from the bucket what its disk lacks.
     public let isTiered: Bool
+    /// The leader epoch of the log's last record.
+    public var lastEpoch = LeaderEpoch.unknown
+    /// The producers whose transactions are open at the log's end.
+    public var openTransactions: [Log.Producer] = []
 
     public init(commonEnd: Int64?, offsets: Range<Int64>, isCompacted: Bool, isTiered: Bool) {
         self.isTiered = isTiered
@@ -53,6 +64,9 @@ public final class LeaderRecoveries {
     private let metadata: any MetadataChannel
     private let queue = WorkQueue(limit: LeaderRecoveries.parallelPartitions)
 
+    /// Is called when a partition has skipped damaged records.
+    public var onLoss: (TopicIDPartition, PartitionLoss) -> Void = { _, _ in }
+
     public init(bucket: Bucket, metadata: any MetadataChannel) {
         self.bucket = bucket
         self.metadata = metadata
@@ -62,32 +76,48 @@ public final class LeaderRecoveries {
     /// step is to note the recovery in the metadata. With it, the log is brought in line and the note is removed.
     ///
     /// - Parameter isBackedUp: false if the topic's backup was turned off. The log then keeps what it has, which lets a
-    ///   partition serve whose objects are gone.
+    ///   partition serve whose bucket is gone.
     public func recover(
         _ partition: LedPartition, pointer: RemotePointer, isBackedUp: Bool, log: any RecoveringLog,
         completion: @escaping RemoteCompletion<Void>
     ) {
-        guard var pending = pointer.recovery else {
+        guard let pending = pointer.recovery else {
             return decide(completion: completion) {
                 $0.beginRecovery(of: partition.key, leaderEpoch: partition.leaderEpoch)
             }
         }
-        let givesUpRecords = !isBackedUp && pointer.manifest != nil
-        // The records that are given up may have the markers.
-        if givesUpRecords { pending.abortsTransactions = true }
-        let downloaded = orFail(completion) { [self, pending] in
+        let finish = { [self] (outcome: LogDownload.Outcome) in
+            var pending = pending
+            if outcome.lacksMarkers { pending.abortsTransactions = true }
             let finished = orFail(completion) { [self] in
-                endRecovery(of: partition, hasRecords: !givesUpRecords, completion: completion)
+                endRecovery(of: partition, hasRecords: outcome.fitsPointer, completion: completion)
             }
             log.finish(pending, offsets: pointer.offsets, completion: finished)
         }
-        guard !givesUpRecords else { return downloaded(.success(())) }
-        queue.add { [bucket] done in
-            let download = LogDownload(pointer: pointer, log: log, bucket: bucket) { result in
+        let givesUpRecords = !isBackedUp && pointer.manifest != nil
+        guard !givesUpRecords else { return finish(LogDownload.Outcome(fitsPointer: false, lacksMarkers: true)) }
+        let reader = pending.skipsDamage ? SalvageReader(of: pointer, in: bucket) : nil
+        queue.add { [self] done in
+            let end = { [self] in
                 done()
+                if let loss = reader?.loss { onLoss(partition.key, loss) }
+            }
+            let downloaded = orFail(completion, then: finish)
+            let download = LogDownload(pointer: pointer, log: log, bucket: bucket, salvage: reader) { result in
+                end()
                 downloaded(result)
             }
-            download.run()
+            guard let reader, pointer.isTiered else { return download.run() }
+            log.compare(with: [RecordEnd(of: pointer)]) { [self] result in
+                // A log with all records may have those that the bucket lacks.
+                guard case .success(let comparison) = result, comparison.commonEnd == nil else { return download.run() }
+                let salvage = TierSalvage(
+                    of: partition.key, pointer: pointer, reader: reader, bucket: bucket, metadata: metadata)
+                salvage.run { result in
+                    end()
+                    completion(result)
+                }
+            }
         }
     }
 

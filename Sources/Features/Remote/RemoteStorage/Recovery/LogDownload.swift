@@ -4,8 +4,17 @@ import MartletMetadata
 /// Brings a log up to a pointer: it *compares* the two, *truncates* the log to what they have in common, and *appends* the
 /// other extents in their order. A tiered log needs no records, and only restarts at the end of the pointer.
 ///
+/// Local records are erased only if the bucket has the same ones, and they were read there. All others stay in `.cut` files.
+///
 /// After a crash the metadata still says that the leader has to recover, and the next attempt begins with the comparison.
 final class LogDownload {
+    struct Outcome {
+        /// False if the log may lack records of the pointer, so that it has to be uploaded again.
+        let fitsPointer: Bool
+        /// Whether the markers of open transactions may be among those records.
+        let lacksMarkers: Bool
+    }
+
     /// The most bytes and the most extents that are downloaded ahead of the log, if there is more than one extent.
     private static let readAheadBytes: Int64 = 32 << 20
     private static let readAheadExtents = 16
@@ -14,22 +23,33 @@ final class LogDownload {
     private let pointer: RemotePointer
     private let log: any RecoveringLog
     private let bucket: Bucket
+    /// Set if damage is to be skipped.
+    private let salvage: SalvageReader?
     /// nil once it has been called.
-    private var completion: RemoteCompletion<Void>?
+    private var completion: RemoteCompletion<Outcome>?
     /// The extents that the log lacks. Those from `appended` to `requested` are being downloaded, or wait in `arrived`.
     private var extents: [ManifestEntry] = []
     private var appended = 0
     private var requested = 0
     private var arrived: [Int: [UInt8]] = [:]
 
-    init(pointer: RemotePointer, log: any RecoveringLog, bucket: Bucket, completion: @escaping RemoteCompletion<Void>) {
+    init(
+        pointer: RemotePointer, log: any RecoveringLog, bucket: Bucket, salvage: SalvageReader?,
+        completion: @escaping RemoteCompletion<Outcome>
+    ) {
+        self.salvage = salvage
         self.pointer = pointer
         self.log = log
         self.bucket = bucket
         self.completion = completion
     }
 
-    private func end(with result: Result<Void, RemoteError>) { completion.take()?(result) }
+    private func end(with result: Result<Void, RemoteError>) {
+        // An earlier attempt may have skipped records, even if this one has not.
+        let outcome = Outcome(
+            fitsPointer: salvage == nil || pointer.isTiered, lacksMarkers: salvage?.lacksMarkers ?? false)
+        completion.take()?(result.map { outcome })
+    }
 
     func run() {
         let compared = orFail(end) { [self] (comparison: LogComparison) in
@@ -37,10 +57,11 @@ final class LogDownload {
             let hasAllRecords = comparison.commonEnd != nil
             if hasAllRecords { return end(with: .success(())) }
             if comparison.isTiered { return log.restartAtEndOfTier(completion: end) }
-            bucket.readExtents(of: pointer, completion: orFail(end, then: findCommonEnd))
+            let listed = orFail(end, then: findCommonEnd)
+            if let salvage { return salvage.listExtents(completion: listed) }
+            bucket.readExtents(of: pointer, completion: listed)
         }
-        let whole = RecordEnd(offset: pointer.offsets.upperBound, lastEpoch: pointer.lastEpoch)
-        log.compare(with: [whole], completion: compared)
+        log.compare(with: [RecordEnd(of: pointer)], completion: compared)
     }
 
     private func findCommonEnd(with all: [ManifestEntry]) {
@@ -48,12 +69,17 @@ final class LogDownload {
             // Where either copy was compacted, the beginning of one could have a value whose tombstone the end of the
             // other no longer has.
             let mayContinue = !comparison.isCompacted && !all.contains(where: \.hasGaps)
-            if let commonEnd = comparison.commonEnd, commonEnd > comparison.offsets.lowerBound, mayContinue {
-                extents = all.filter { $0.offsets.lowerBound >= commonEnd }
-                log.truncate(to: commonEnd, completion: orFail(end, then: proceed))
+            let local = comparison.offsets
+            // One leader has written both the log's last record and the end of the extent that has this offset.
+            let lastExtent = all.first { $0.offsets.contains(local.upperBound - 1) }
+            let isPrefix = comparison.lastEpoch != .unknown && lastExtent?.lastEpoch == comparison.lastEpoch
+            let commonEnd = isPrefix ? local.upperBound : comparison.commonEnd
+            if let commonEnd, commonEnd > local.lowerBound, mayContinue {
+                extents = all.compactMap { $0.clamped(to: commonEnd..<Int64.max) }
+                log.truncate(to: commonEnd, completion: orFail(end, then: appendExtents))
             } else {
                 extents = all
-                restartLog(hasRecords: !comparison.offsets.isEmpty)
+                restartLog(having: local, isPrefix: isPrefix)
             }
         }
         let known = all.filter { $0.lastEpoch != .unknown }
@@ -62,14 +88,36 @@ final class LogDownload {
     }
 
     /// The log may be the last replica. So it is given up only when every extent has been read once, and is known to be intact.
-    private func restartLog(hasRecords: Bool) {
+    private func restartLog(having local: Range<Int64>, isPrefix: Bool) {
+        var keepsRecords = !isPrefix && !local.isEmpty
         let verified = orFail(end) { [self] in
-            log.restart(at: pointer.offsets.lowerBound, completion: orFail(end, then: proceed))
+            log.restart(
+                at: pointer.offsets.lowerBound, keepsRecords: keepsRecords, completion: orFail(end, then: appendExtents)
+            )
         }
-        let verify = { [bucket] (extent: ManifestEntry, done: @escaping RemoteCompletion<Void>) in
-            bucket.get(extent.location) { done($0.map { _ in }) }
+        let verify = { [self] (extent: ManifestEntry, done: @escaping RemoteCompletion<Void>) in
+            bucket.get(extent.location) { [self] result in
+                guard result.isDamage, salvage != nil else { return done(result.map { _ in }) }
+                if extent.offsets.overlaps(local) { keepsRecords = true }
+                done(.success(()))
+            }
         }
-        (hasRecords ? extents : []).forEach(limit: Self.parallelVerifications, verify, completion: verified)
+        (local.isEmpty ? [] : extents).forEach(limit: Self.parallelVerifications, verify, completion: verified)
+    }
+
+    private func appendExtents() {
+        guard let salvage else { return proceed() }
+        let append = { [log] (extent: ManifestEntry, done: @escaping RemoteCompletion<Void>) in
+            let read = orFail(done) { (content: SalvageReader.Content) in
+                log.append(content.batches, at: extent.offsets.lowerBound, completion: done)
+            }
+            salvage.read(extent, completion: read)
+        }
+        let described = orFail(end) { [self] (state: LogComparison) in
+            salvage.resume(after: state)
+            extents.forEach(limit: 1, append, completion: end)
+        }
+        log.compare(with: [], completion: described)
     }
 
     /// Begins the downloads that there is room for, and appends the next extent if it has arrived.

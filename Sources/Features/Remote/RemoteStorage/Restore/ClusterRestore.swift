@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletBytes
 import MartletClocks
 import MartletMetadata
 
@@ -20,8 +21,6 @@ public struct ClusterRestore {
         public let point: RestorePoint
         /// Newer points that would have been chosen, each with the first damage that was found in it.
         public let damagedPoints: [(name: PointName, problem: String)]
-        /// The records that the point itself lacks; none unless damage is allowed.
-        public let damage: [Damage]
     }
 
     /// A missing object is usually needed by many points in a row, so trying all of them could take hours.
@@ -85,7 +84,7 @@ public struct ClusterRestore {
             case .success(let point):
                 let checked = orFail(completion) { (damage: [Damage]) in
                     if let first = damage.first, !allowsDamage { return skip("\(first)") }
-                    completion(.success(Choice(point: point, damagedPoints: damaged, damage: damage)))
+                    completion(.success(Choice(point: point, damagedPoints: damaged)))
                 }
                 findDamage(in: point, completion: checked)
             case .failure(let error) where error.isDamage:
@@ -112,16 +111,21 @@ public struct ClusterRestore {
     ///   - url: `martlet.remote.url` of the new cluster.
     ///   - writesToBucket: false for a copy of the bucket that is read-only. Nothing protects the objects then, and the new
     ///     cluster has no backup.
+    ///   - damaged: the partitions that `LossForecast` has named. No other one skips anything.
     ///   - completion: gets the first metadata of the new cluster.
     public func prepare(
         _ point: RestorePoint, for target: RestoreTarget, retention: RestoredRetention, url: String,
-        writesToBucket: Bool, completion: @escaping RemoteCompletion<ClusterImage>
+        writesToBucket: Bool, skippingDamageOf damaged: Set<TopicIDPartition> = [],
+        completion: @escaping RemoteCompletion<ClusterImage>
     ) {
         let environment = bucket.environment
         let newStore = RemoteStore(
             id: StoreID(environment.randomNumber()), url: url, lender: store,
             creationTime: environment.wallTime.timestamp)
-        let image = RestoredMetadata(from: point, for: target, retention: retention, store: newStore).image
+        var metadata = RestoredMetadata(from: point, for: target, retention: retention, store: newStore)
+        // A tiered partition skips damage by writing new objects.
+        metadata.damagedPartitions = damaged.filter { writesToBucket || !point.image.remote[$0].isTiered }
+        let image = metadata.image
         guard writesToBucket else { return completion(.success(image)) }
         let identity = StoreIdentity(of: newStore, clusterID: "")
         let created = orFail(completion) {
@@ -143,7 +147,7 @@ public struct ClusterRestore {
             }
         }
         let pinned = orFail(completion) { bucket.listPoints(of: store, completion: listed) }
-        bucket.put(point.encoded, at: key, completion: pinned)
+        bucket.putTwice(point.encoded, at: key, completion: pinned)
     }
 }
 

@@ -28,6 +28,8 @@ struct RestoredMetadata {
     private let target: RestoreTarget
     private let retention: RestoredRetention
     private let store: RemoteStore
+    /// The partitions that skip their damaged records.
+    var damagedPartitions: Set<TopicIDPartition> = []
     private var original: ClusterImage { point.image }
 
     /// - Parameter store: that of the new cluster.
@@ -123,6 +125,10 @@ struct RestoredMetadata {
 
     private var pointers: [PointerChange] {
         let ends = Dictionary(point.shortfalls.map { ($0.partition, $0.endOffset ?? 0) }) { first, _ in first }
+        // A coordinator that lacks records would leave transactions open, or end them as it has ended earlier ones.
+        let areCoordinatorsDamaged = damagedPartitions.contains {
+            original.topics[$0.topicID]?.name == TopicName.transactionState
+        }
         return original.topics.all.sorted { $0.name < $1.name }.flatMap(\.partitionKeys).map { partition in
             var pointer = original.remote[partition]
             let end = max(ends[partition] ?? 0, pointer.recovery?.minimumEndOffset ?? 0, pointer.offsets.upperBound)
@@ -132,8 +138,9 @@ struct RestoredMetadata {
             }
             // A partition without records has nothing to wait for.
             guard end > 0 else { return PointerChange(partition, to: RemotePointer()) }
-            let mayLackMarkers = !point.name.isComplete || ends[partition] != nil
+            let mayLackMarkers = !point.name.isComplete || ends[partition] != nil || areCoordinatorsDamaged
             pointer.recovery = PendingRecovery(abortsTransactions: mayLackMarkers, minimumEndOffset: end)
+            pointer.recovery?.skipsDamage = damagedPartitions.contains(partition)
             return PointerChange(partition, to: pointer)
         }
     }

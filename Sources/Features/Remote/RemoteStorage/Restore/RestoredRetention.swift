@@ -17,6 +17,8 @@ public struct RestoredRetention: Sendable {
         public fileprivate(set) var addedSettings: [String: String] = [:]
         /// Whether the point lacks a value, so that one which removes nothing takes its place.
         public fileprivate(set) var hasUnknownDefaults = false
+        /// Also true for an empty policy, which stands for one that the point does not have.
+        public var mayBeCompacted: Bool { configuration.cleanupPolicy != .delete }
         /// What the point's metadata alone gives the topic.
         fileprivate let stored: TopicConfiguration
 

@@ -4,8 +4,10 @@ import MartletMetadata
 
 /// Moves a running cluster into a new store, when another cluster has written to its old one.
 ///
-/// It *reads* the newest metadata, *creates* the store, *pins* the present pointers in the old store, and *switches* the
-/// metadata. The pointers stay as they are, so the cluster then borrows their objects as a restored one does. A claim that
+/// It *reads* the newest metadata, *creates* the store, *pins* the present pointers in the old store, *checks* their
+/// objects, and *switches* the metadata.
+///
+/// The pointers stay as they are, so the cluster then borrows their objects as a restored one does. A claim that
 /// fails leaves at most the pin and an empty store, which `StoreRemoval` deletes.
 public struct StoreClaim {
     private let parts: RoundDriver.Parts
@@ -39,11 +41,38 @@ public struct StoreClaim {
         let pin = RestorePoint(
             name: name, clusterID: parts.clusterID, image: RestorePoint.image(atCut: image, atEnd: image),
             shortfalls: [])
-        let pinned = orFail(completion) { switchStore(to: new, pinned: image.remote, completion: completion) }
+        let pinKey = BucketLayout.pin(of: new.id, in: old.id)
+        let checked = orFail(completion) { (damage: Damage?) in
+            guard let damage else { return switchStore(to: new, pinned: image.remote, completion: completion) }
+            let reason = """
+                the bucket no longer has what this cluster knows of a tiered topic (\(damage)). Its data is probably older \
+                than the backup's window. Get the records back with 'martlet remote restore', or delete that topic
+                """
+            parts.bucket.delete([pinKey, BucketLayout.identity(of: new.id)]) { _ in completion(.failure(.other(reason)))
+            }
+        }
+        let pinned = orFail(completion) { findTieredDamage(in: image, store: old.id, completion: checked) }
         let created = orFail(completion) {
-            parts.bucket.put(pin.encoded, at: BucketLayout.pin(of: new.id, in: old.id), completion: pinned)
+            parts.bucket.putTwice(pin.encoded, at: pinKey, completion: pinned)
         }
         parts.bucket.write(identity, completion: created)
+    }
+
+    /// The other cluster may have collected these objects before the pin. Partitions that are not tiered do not depend on
+    /// them, because they are uploaded again from the disks.
+    private func findTieredDamage(
+        in image: ClusterImage, store: StoreID, completion: @escaping RemoteCompletion<Damage?>
+    ) {
+        let tiered = image.remote.sortedPointers.filter(\.pointer.isTiered)
+        guard !tiered.isEmpty else { return completion(.success(nil)) }
+        let names = Set(tiered.map { image.topics.name(of: $0.partition) })
+        let scan = ReferenceScan(bucket: parts.bucket)
+        let scanned = orFail(completion) {
+            scan.listObjects(including: store) { result in
+                completion(result.map { sizes in scan.damage(given: sizes).first { names.contains($0.partition) } })
+            }
+        }
+        scan.add(image, completion: scanned)
     }
 
     private func switchStore(

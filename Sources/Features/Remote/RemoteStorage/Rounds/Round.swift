@@ -3,6 +3,7 @@ import MartletBytes
 import MartletClocks
 import MartletController
 import MartletMetadata
+import MartletObjectStorage
 
 /// What a round has achieved.
 public struct RoundOutcome: Sendable {
@@ -28,6 +29,8 @@ public struct RoundOutcome: Sendable {
 /// the point is missing. The next round needs nothing from this one.
 final class Round {
     private static let shortTimeoutMs: Int64 = 2_000
+    /// A release by the driver has to arrive well within the 100 ms of a freeze.
+    private static let longestNearRoundTrip = Interval.milliseconds(50)
 
     private let storeID: StoreID
     private let driver: RoundDriver.Parts
@@ -41,6 +44,8 @@ final class Round {
     /// Whether there was an instant at which all brokers were frozen.
     private var hasOneInstant = false
     private var retentionDefaults: [NodeID: RetentionDefaults] = [:]
+    /// How long each participant has taken for the last step.
+    private var responseTimes: [NodeID: Interval] = [:]
     private var cutTime = WallTime(timestamp: 0)
     private var problems: [String] = []
 
@@ -99,7 +104,10 @@ final class Round {
             if formatLevel.hasRetentionDefaults {
                 for (broker, response) in responders { retentionDefaults[broker.id] = response.retentionDefaults }
             }
-            if haveAllResponded, !PlantedBug.cutWithoutFreeze.isOn { return freeze() }
+            if haveAllResponded, !PlantedBug.cutWithoutFreeze.isOn {
+                let areFarApart = participants.count > 1 && longestResponseTime > Self.longestNearRoundTrip
+                return areFarApart && formatLevel.hasBackupPeerSteps ? prepareJointFreeze() : freeze()
+            }
             cutTime = bucket.environment.wallTime
             hasOneInstant = haveAllResponded
             askParticipants(to: .cut, timeoutMs: Self.shortTimeoutMs) { [self] _ in readMetadataOfCut() }
@@ -113,6 +121,32 @@ final class Round {
                 hasOneInstant = (frozen + released).allSatisfy { $0.problem == nil }
                 readMetadataOfCut()
             }
+        }
+    }
+
+    private var longestResponseTime: Interval { responseTimes.values.max() ?? .zero }
+
+    /// The round trips are measured again, because the first ping may have had to connect.
+    private func prepareJointFreeze() {
+        let step = JointFreezeStep.prepare(participants: participants.map(\.id))
+        askEachParticipant { [self] broker, done in
+            driver.participants.send(step, of: id, to: broker, timeoutMs: Self.shortTimeoutMs, completion: done)
+        } then: { [self] _ in
+            askParticipants(to: .ping, timeoutMs: Self.shortTimeoutMs) { [self] _ in freezeJointly() }
+        }
+    }
+
+    /// The nearer brokers wait until the request has probably reached the farthest one.
+    private func freezeJointly() {
+        let longestWayMs = longestResponseTime.milliseconds / 2
+        let delays = responseTimes.mapValues { Interval.milliseconds(longestWayMs - $0.milliseconds / 2) }
+        askEachParticipant { [self] broker, done in
+            let step = JointFreezeStep.freeze(after: delays[broker.id] ?? .zero)
+            driver.participants.send(step, of: id, to: broker, timeoutMs: Self.shortTimeoutMs, completion: done)
+        } then: { [self] responses in
+            cutTime = bucket.environment.wallTime
+            hasOneInstant = responses.allSatisfy { $0.problem == nil }
+            readMetadataOfCut()
         }
     }
 
@@ -156,23 +190,50 @@ final class Round {
             driver.metadata.decide { [storeID] controller in
                 controller.notePoint(name, in: storeID)
             } completion: { [self] _ in
-                completion(.success(outcome))
+                repairDuplicates(of: imageAtEnd.remote.store) { [self] in completion(.success(outcome)) }
             }
         }
-        bucket.put(point.encoded, at: BucketLayout.point(name, of: storeID), completion: written)
+        bucket.putTwice(point.encoded, at: BucketLayout.point(name, of: storeID), completion: written)
+    }
+
+    /// Writes the small objects again that a restore needs, if they are lost or corrupt. Every round does so, and so a
+    /// failure is only a delay.
+    private func repairDuplicates(of store: RemoteStore?, completion: @escaping () -> Void) {
+        guard let store else { return completion() }
+        let identityKey = BucketLayout.identity(of: store.id)
+        let identity = StoreIdentity(of: store, clusterID: driver.clusterID).encoded
+        var keys = [identityKey]
+        if let lender = store.lender { keys.append(BucketLayout.pin(of: store.id, in: lender)) }
+        if let point = points.all.last(where: \.isComplete) { keys.append(BucketLayout.point(point, of: store.id)) }
+        let repair = { [bucket] (key: ObjectKey, done: @escaping RemoteCompletion<Void>) in
+            bucket.repairDuplicate(at: key, fallback: key == identityKey ? identity : nil, completion: done)
+        }
+        keys.forEach(limit: keys.count, repair) { _ in completion() }
     }
 
     // MARK: Requests
 
     /// - Parameter next: gets the responses in the order of `participants`.
     private func askParticipants(to step: RoundStep, timeoutMs: Int64, then next: @escaping ([StepResponse]) -> Void) {
+        askEachParticipant(
+            { [self] broker, done in
+                driver.participants.send(
+                    step, of: id, to: broker, timeLimitMs: driver.settings.uploadTimeLimitMs, timeoutMs: timeoutMs,
+                    completion: done)
+            }, then: next)
+    }
+
+    private func askEachParticipant(
+        _ send: @escaping (BrokerImage, _ done: @escaping (StepResponse) -> Void) -> Void,
+        then next: @escaping ([StepResponse]) -> Void
+    ) {
+        let start = bucket.environment.now
         var responses = participants.map { _ in StepResponse() }
         let requests = WorkQueue(limit: .max)
         for (index, broker) in participants.enumerated() {
             requests.add { [self] done in
-                driver.participants.send(
-                    step, of: id, to: broker, timeLimitMs: driver.settings.uploadTimeLimitMs, timeoutMs: timeoutMs
-                ) { [self] response in
+                send(broker) { [self] response in
+                    responseTimes[broker.id] = bucket.environment.now - start
                     responses[index] = response
                     if let problem = response.problem { addProblem("broker \(broker.id): \(problem)") }
                     done()

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletMetadata
 
 /// Names a round.
@@ -20,10 +21,20 @@ public enum RoundStep: Int8, Sendable {
     case freeze
     /// Note the cut without a freeze, in a round that cannot be complete.
     case cut
-    /// Let the high watermarks advance. It fails if the broker has not kept them frozen until now.
+    /// Let the high watermarks advance. It fails if one has moved since the cut.
     case release
     /// Upload and commit up to the cut, and report it.
     case upload
+}
+
+/// The steps that take the place of `freeze` and `release` if the brokers are far apart.
+public enum JointFreezeStep: Sendable {
+    /// Connect to the other participants.
+    case prepare(participants: [NodeID])
+    /// Freeze, announce that, and release when all others have announced the same. It fails as `RoundStep.release` does.
+    case freeze(after: Interval)
+    /// One participant tells another that it is frozen. Without a broker, the step changes nothing.
+    case announce(frozen: [NodeID])
 }
 
 /// Where a partition began and ended at the cut, as its leader has reported it.
@@ -57,6 +68,11 @@ public struct StepResponse: Sendable {
 
 /// The brokers of the cluster, as the driver reaches them. The driver's own broker is one of them.
 public protocol RoundParticipants: AnyObject {
+    /// Sends a step of a joint freeze once.
+    func send(
+        _ step: JointFreezeStep, of round: RoundID, to broker: BrokerImage, timeoutMs: Int64,
+        completion: @escaping (StepResponse) -> Void)
+
     /// Sends a step once.
     ///
     /// - Parameters:
