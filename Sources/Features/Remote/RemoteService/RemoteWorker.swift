@@ -105,7 +105,7 @@ final class RemoteWorker {
         uploader.upload(cuts, in: round, image: image, timeLimitMs: timeLimitMs) { [self] result in
             var response = StepResponse(
                 cuts: cuts.map { ReportedCut(partition: $0.partition, offsets: $0.offsets) },
-                oldestRewriteRound: uploader.oldestRewriteRound)
+                oldestRewriteRound: [uploader.oldestRewriteRound, recoveries.oldestRound].compactMap { $0 }.min())
             if case .failure(let error) = result { response.problem = "\(error)" }
             completion(response)
         }

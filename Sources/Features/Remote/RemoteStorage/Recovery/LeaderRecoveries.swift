@@ -63,6 +63,10 @@ public final class LeaderRecoveries {
     private let bucket: Bucket
     private let metadata: any MetadataChannel
     private let queue = WorkQueue(limit: LeaderRecoveries.parallelPartitions)
+    private var salvages: [TierSalvage] = []
+
+    /// The oldest round of the objects that a recovery has yet to commit. See `Uploader.oldestRewriteRound`.
+    public var oldestRound: Int64? { salvages.compactMap(\.round).min() }
 
     /// Is called when a partition has skipped damaged records.
     public var onLoss: (TopicIDPartition, PartitionLoss) -> Void = { _, _ in }
@@ -113,7 +117,9 @@ public final class LeaderRecoveries {
                 guard case .success(let comparison) = result, comparison.commonEnd == nil else { return download.run() }
                 let salvage = TierSalvage(
                     of: partition.key, pointer: pointer, reader: reader, bucket: bucket, metadata: metadata)
-                salvage.run { result in
+                salvages.append(salvage)
+                salvage.run { [self] result in
+                    salvages.removeAll { $0 === salvage }
                     end()
                     completion(result)
                 }

@@ -7,9 +7,10 @@ import MartletMetadata
 /// Skips the damage of a tiered partition, whose records stay in the bucket. It *uploads* the extents that `SalvageReader`
 /// changes and a new manifest, and *replaces* the pointer. The recovery then begins again, and meets no damage.
 ///
-/// A crash leaves only garbage. The new objects need no check against the fence: no point is complete while a partition
-/// recovers, so the floor stays below their round.
+/// A crash leaves only garbage.
 final class TierSalvage {
+    /// The round in the names of the new objects, once it is known.
+    private(set) var round: Int64?
     private let partition: TopicIDPartition
     private let pointer: RemotePointer
     private let reader: SalvageReader
@@ -34,6 +35,7 @@ final class TierSalvage {
             ControllerResult(reply: controller.image)
         } completion: { [self] image in
             guard let image, let store = image.remote.store else { return completion(.failure(.metadataNotStored)) }
+            round = store.round
             let writer = ObjectWriter(bucket: bucket, store: store.id, round: store.round)
             let written = orFail(completion) { [self] (location: ObjectRange) in
                 replacePointer(manifestAt: location, completion: completion)
@@ -87,7 +89,9 @@ final class TierSalvage {
         let change = PointerChange(partition, to: next)
         metadata.decide { [pointer] controller in
             let remote = controller.image.remote
-            let isCurrent = remote[change.partition] == pointer && remote.store?.id == location.object.store
+            // Garbage collection may have deleted the objects of a round below the fence.
+            let hasObjects = remote.store.map { $0.id == location.object.store && $0.fence <= location.object.round }
+            let isCurrent = remote[change.partition] == pointer && hasObjects == true
             return ControllerResult(records: isCurrent ? [.remote(.pointers([change]))] : [], reply: isCurrent)
         } completion: { (isReplaced: Bool?) in
             completion(isReplaced == true ? .success(()) : .failure(.metadataNotStored))
