@@ -329,8 +329,8 @@ let featuresTargets: [Target] = [
     tests(
         "Features/Remote/RemoteStorage",
         [
-            "BucketModels", "Bytes", "Controller", "LogModels", "LogStorage", "MartletConfiguration", "Metadata",
-            "ModelSupport", "ObjectStorage",
+            "BucketModels", "Bytes", "Clocks", "Controller", "LogModels", "LogStorage", "MartletConfiguration",
+            "Metadata", "ModelSupport", "ObjectStorage", "Records",
         ]),
     library(
         "Features/Remote/RemoteService",
@@ -338,6 +338,7 @@ let featuresTargets: [Target] = [
             "Authorization", "BrokerCore", "Bytes", "Controller", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
             "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "ObjectStorage", "ObjectStoreGateway", "Partitions", "PlainText", "RemoteStorage", "Replication", "Runtime",
+            "TransactionService",
         ], release: .unoptimized),
     library("Features/Balancer/Balancing", ["BugInjection", "Bytes", "PlainText"], release: .size),
     tests("Features/Balancer/Balancing", ["Bytes"]),

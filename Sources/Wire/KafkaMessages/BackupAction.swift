@@ -9,6 +9,8 @@ public enum BackupAction: Int8, Sendable {
     case claim
     /// Compare the bucket's listing with the pointers, and repair what is damaged. Only the controller does that.
     case verify
+    /// Let the partitions that recover from the bucket skip what is damaged there.
+    case skipDamage
 }
 
 /// The values of `ManageBackupResponse.state`.

@@ -16,6 +16,7 @@
 /// | | The lowest leader epoch of a single broker's start, in version 1 of `LeaderEpochRiseRecord`. |
 /// | | A second copy of each object with manifests or a page. |
 /// | | That `remote.log.delete.on.disable` has been applied, in version 3 of a manifest. |
+/// | | The steps of BackupRound for distant brokers and for open transactions. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -61,6 +62,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether a start of a single broker takes its leader epochs from the clock.
     public var hasClockLeaderEpochs: Bool { self >= .two }
+
+    /// Whether brokers ask each other to freeze together, and for the outcomes of open transactions.
+    public var hasBackupPeerSteps: Bool { self >= .two }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

@@ -39,6 +39,7 @@ enum ManageBackupHandler {
         case .claim: claim(context, service: service)
         case .verify: verify(context, service: service)
         case .enable: change(context, service: service) { $0.enableBackup() }
+        case .skipDamage: change(context, service: service) { $0.skipDamageInRecoveries() }
         case .disable: change(context, service: service) { $0.disableBackup(isForced: request.isForced) }
         }
     }

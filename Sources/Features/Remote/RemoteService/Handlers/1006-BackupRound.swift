@@ -17,6 +17,9 @@ enum BackupRoundHandler {
         }
         let request = try context.decode(BackupRoundRequest.self)
         if request.step == ReplicaReads.step { return read(request.read, context: context, service: service) }
+        if let step = PeerStep(rawValue: request.step) {
+            return service.serve(step, of: request, respond: context.respondLater())
+        }
         guard let step = RoundStep(rawValue: request.step), request.round > 0 else {
             return context.respond(BackupRoundResponse(ControllerError(.invalidRequest, "it does not know that step")))
         }
