@@ -323,6 +323,9 @@ class Trial:
         self.check_in_sync()
         verification = martlet("cluster", "verify", broker=self.cluster, timeout=3 * PATIENCE_SECONDS)
         self.check_disks()
+        # Below this minimum, the victim's high watermark would stay where it has last heard of it.
+        for topic in TOPICS:
+            self.cluster.call("config", "set", "--topic", topic, "min.insync.replicas=1")
         for broker in self.others:
             assert broker.stop() == 0
         self.consume("from the repaired replica alone")
