@@ -1,5 +1,6 @@
 """The scrubber, `cluster verify`, and moves that keep the last good copy."""
 
+import contextlib
 import json
 import re
 import struct
@@ -12,6 +13,7 @@ from testkit import brokers
 from testkit.cli import Terminal, call, findings, run
 from testkit.clusters import Cluster
 from testkit.http_api import Api
+from testkit.raw import Raw
 from testkit.record_batches import crc32c
 from testkit.replicated_topic import expect, write
 from testkit.reserved_ports import reserve_port
@@ -179,6 +181,25 @@ def test_damage_that_every_copy_has_does_not_stop_a_move(cluster):
         damage(broker)
     cluster.call("cluster", "move", "t", "--to", "2")
     assert verify(cluster, status=1) == [(2, "damaged")]
+
+
+def test_a_move_between_directories_does_not_keep_a_damaged_copy(tmp_path):
+    directories = [tmp_path / "a", tmp_path / "b"]
+    throttle = "replica.alter.log.dirs.io.max.bytes.per.second"
+    with brokers.Martlet(tmp_path, {"log.dirs": ",".join(map(str, directories))}) as broker:
+        call(broker, "topic", "create", "t")
+        write(broker, range(100))
+        target, source = sorted(directories, key=lambda directory: (directory / "t-0").exists())
+        call(broker, "config", "set", "--broker", "1", f"{throttle}=200")
+        with contextlib.closing(Raw(broker)) as connection:
+            topics = [{"name": "t", "partitions": [0]}]
+            connection.call("AlterReplicaLogDirs", 1, dirs=[{"path": str(target), "topics": topics}])
+        (copy,) = wait_until(lambda: [path for path in target.glob("*-future/*.log") if path.stat().st_size > 100])
+        with open(copy, "r+b") as file:
+            file.write(bytes(70))
+        call(broker, "config", "set", "--broker", "1", f"{throttle}=100000000")
+        wait_until(lambda: not (source / "t-0").exists())
+        expect(broker, range(100))
 
 
 def test_a_single_broker_reports_damage_and_cut_files(tmp_path):
