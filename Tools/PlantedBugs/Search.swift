@@ -110,8 +110,6 @@ extension PlantedBug {
         case .acknowledgedBeforeReplication, .followerAheadOfSync, .truncatedToHighWatermark, .epochAdoptedFromFetch,
             .emptiedDirectoryKept, .uncleanElection, .moveEndsBeforeReplicasAreInSync:
             [.cluster]
-        case .followersNotScrubbed: [.cluster]
-        case .electedWithoutComparison, .shorterLogElected: [.cluster]
         case .joinedAtHighWatermark, .joiningReplicasCounted: [.joiningReplicas]
         case .offsetCountedBeforeComparison: [.divergingReplicas]
         case .recordsTakenBackInEpoch: [.fullLeaders]
@@ -136,12 +134,17 @@ extension PlantedBug {
         case .acceptAcknowledgedBeforeStored, .archivingRecordsNotStored: [.interruptedQueues]
         case .compactedRangeAppended, .restoreWithoutPin, .leaderIgnoresPointer, .recoveryLeavesTransactionsOpen:
             [.backup]
-        case .missingSegmentMovesStart, .outdatedEpochsBelieved, .repairMixesCompactions: [.cluster]
         case .cutWithoutFreeze: [.delayedCuts]
         case .pointerCommittedBelowFence: [.stalledUploads]
         case .logStartTakenFromFirstSegment, .laterAbortsNotGathered, .restartForgetsTransactions: [.tiering]
-        case .segmentLeavesDiskUnverified, .lostObjectNotUploaded: [.tiering]
         case .shareSkipsRemoteRecords: [.tieredQueues]
+        case .missingSegmentMovesStart: [.lostFirstSegments]
+        case .outdatedEpochsBelieved: [.outdatedEpochs]
+        case .repairMixesCompactions: [.unevenCompactions]
+        case .electedWithoutComparison, .shorterLogElected: [.setBackLeaders]
+        case .followersNotScrubbed: [.unreadDamage]
+        case .segmentLeavesDiskUnverified: [.lostTieredObjects]
+        case .lostObjectNotUploaded: [.lostObjects]
         }
     }
 }

@@ -2,7 +2,6 @@ import MartletAdminCore
 import MartletBucketModels
 import MartletBugInjection
 import MartletBytes
-import MartletConfiguration
 import MartletKafkaClientCore
 import MartletKafkaProtocol
 import MartletLogStorage
@@ -108,7 +107,6 @@ final class DamageModelRun: TimedModelRun {
     }
 
     private func scrub(every interval: Interval) throws {
-        guard BrokerKeys.key(Self.scrubberInterval) != nil else { return }
         for broker in site.brokers {
             try set(Self.scrubberInterval, to: "\(interval.milliseconds)", of: .broker(broker))
         }
