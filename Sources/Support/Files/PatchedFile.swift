@@ -1,7 +1,7 @@
 public import MartletBytes
 
-/// A file as it will be once some bytes in memory are written to it. For reading only: everything else fails with EBADF.
-public final class PatchedFile: File {
+/// A file as it will be once some bytes in memory are written to it.
+public final class PatchedFile: ReadOnlyFile {
     public struct Patch: Sendable {
         public let position: Int64
         public let bytes: Slice
@@ -42,7 +42,6 @@ public final class PatchedFile: File {
     }
 
     public var path: String { base.path }
-    public var descriptor: Int32? { nil }
 
     /// - Throws: if the size of the underlying file cannot be read.
     public func size() throws(FileError) -> Int64 { max(try base.size(), end) }
@@ -76,22 +75,6 @@ public final class PatchedFile: File {
             }
         }
         return count
-    }
-
-    /// - Throws: always.
-    public func write(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) -> Int {
-        throw FileError("write", path, code: 9)
-    }
-
-    /// - Throws: always.
-    public func sync() throws(FileError) { throw FileError("sync", path, code: 9) }
-
-    /// - Throws: always.
-    public func truncate(to size: Int64) throws(FileError) { throw FileError("truncate", path, code: 9) }
-
-    /// - Throws: always.
-    public func allocate(at position: Int64, count: Int64) throws(FileError) {
-        throw FileError("allocate", path, code: 9)
     }
 }
 

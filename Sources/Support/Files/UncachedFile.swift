@@ -1,10 +1,9 @@
 import Glibc
 
-/// A file as the disk itself has it: reads bypass the page cache, and leave nothing in it. It is for one thread, and for
-/// reading only. Everything else fails with EBADF.
+/// A file as the disk itself has it: reads bypass the page cache, and leave nothing in it. It is for one thread.
 ///
 /// A few unreadable blocks among readable ones read as zeros. A bad sector then shows as a wrong checksum.
-public final class UncachedFile: File, @unchecked Sendable {
+public final class UncachedFile: ReadOnlyFile, @unchecked Sendable {
     /// With more unreadable blocks in one read, the disk has failed as a whole.
     private static let maximumBadBlocks = 16
 
@@ -24,7 +23,6 @@ public final class UncachedFile: File, @unchecked Sendable {
     }
 
     public var path: String { base.path }
-    public var descriptor: Int32? { nil }
 
     /// - Throws: if the size of the underlying file cannot be read.
     public func size() throws(FileError) -> Int64 { try base.size() }
@@ -81,20 +79,4 @@ public final class UncachedFile: File, @unchecked Sendable {
     }
 
     public func readCached(into buffer: UnsafeMutableRawBufferPointer, at position: Int64) -> Int? { nil }
-
-    /// - Throws: always.
-    public func write(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) -> Int {
-        throw FileError("write", path, code: EBADF)
-    }
-
-    /// - Throws: always.
-    public func sync() throws(FileError) { throw FileError("sync", path, code: EBADF) }
-
-    /// - Throws: always.
-    public func truncate(to size: Int64) throws(FileError) { throw FileError("truncate", path, code: EBADF) }
-
-    /// - Throws: always.
-    public func allocate(at position: Int64, count: Int64) throws(FileError) {
-        throw FileError("allocate", path, code: EBADF)
-    }
 }

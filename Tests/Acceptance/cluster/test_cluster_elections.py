@@ -20,6 +20,7 @@ SEGMENT = "t-0/00000000000000000000.log"
 def cluster(tmp_path, request):
     """Its elections wait without a limit, and only the last broker that stops stays eligible."""
     settings = {"martlet.election.wait.ms": -1, "min.insync.replicas": 1, "martlet.shards": 3}
+    settings["log.cleaner.backoff.ms"] = 100
     with Cluster(tmp_path, settings) as cluster:
         request.node.brokers = cluster.brokers
         create(cluster)
@@ -63,6 +64,41 @@ def test_deleted_records_do_not_come_back(cluster):
     cluster.heal()
     read = cluster.call("consume", "t", "--from", "beginning", "--until-end", "--format", "{offset}")
     assert read.split() == ["98", "99"]
+
+
+@pytest.mark.nightly
+def test_a_value_does_not_come_back_after_its_tombstone_was_removed(cluster):
+    first = cluster.brokers[0]
+    settings = ["cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "delete.retention.ms=1", "segment.ms=100"]
+    cluster.call("topic", "create", "state", *[f"--config={setting}" for setting in settings])
+    producer = Producer({"bootstrap.servers": cluster.address})
+
+    def put(key, value):
+        producer.produce("state", key=key, value=value, partition=0)
+        assert producer.flush(30) == 0
+
+    def is_stored(key, broker):
+        try:
+            return any(key in path.read_bytes() for path in broker.data.glob("state-0/*.log"))
+        except FileNotFoundError:
+            return is_stored(key, broker)
+
+    def compact():
+        put(b"another key", b"value")
+        return not any(is_stored(b"deleted key", broker) for broker in cluster.brokers)
+
+    def delete():
+        put(b"deleted key", None)
+        wait_until(compact)
+
+    put(b"kept key", b"value")
+    put(b"deleted key", b"value")
+    stop_and_set_back(cluster, delete)
+    cluster.start(cluster.brokers)
+    cluster.heal()
+    assert first.stop() == 0
+    assert is_stored(b"kept key", first)
+    assert not is_stored(b"deleted key", first)
 
 
 @pytest.mark.nightly

@@ -113,7 +113,7 @@ final class RepairManager {
 
     private func source(on broker: BrokerImage, for partition: HostedPartition) -> RepairSource? {
         guard let address = listeners.address(of: broker) else { return nil }
-        return RepairSource(name: "another replica") { [self] offset, completion in
+        return RepairSource(broker: broker.id) { [self] offset, completion in
             guard !hasEnded else { return }
             let wanted = FetchPartition(
                 index: partition.id.partition, fetchOffset: offset, partitionMaxBytes: RepairManager.fetchBytes)

@@ -225,6 +225,10 @@ final class ReplicaFetcher {
         do throws(FollowRefusal) {
             try replica.follow(records, fetchOffset: fetchOffset)
             advance(replica.partition, to: header)
+        } catch .missedDeletions {
+            // The repair has to know which records the leader has deleted, and which it has committed.
+            advance(replica.partition, to: header)
+            _ = plan.failed(replica.key, at: now)
         } catch {
             let reason =
                 error == .corrupt ? "its records are damaged, or do not fit the log" : "the disk takes no writes"

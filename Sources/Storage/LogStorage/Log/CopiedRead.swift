@@ -35,8 +35,8 @@ extension LogRead {
     }
 }
 
-/// A range of a file in memory. Only that range can be read, and nothing can be written.
-private final class CopiedRange: File {
+/// A range of a file in memory. Only that range can be read.
+private final class CopiedRange: ReadOnlyFile {
     let path: String
     private let start: Int64
     private let content: Buffer
@@ -46,8 +46,6 @@ private final class CopiedRange: File {
         self.start = start
         self.content = content
     }
-
-    var descriptor: Int32? { nil }
 
     func size() -> Int64 { start + Int64(content.count) }
 
@@ -63,12 +61,4 @@ private final class CopiedRange: File {
     func readCached(into buffer: UnsafeMutableRawBufferPointer, at position: Int64) -> Int? {
         read(into: buffer, at: position)
     }
-
-    func write(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) -> Int { throw readOnly }
-    func sync() throws(FileError) { throw readOnly }
-    func truncate(to size: Int64) throws(FileError) { throw readOnly }
-    func allocate(at position: Int64, count: Int64) throws(FileError) { throw readOnly }
-
-    /// EBADF, as for a file that was opened for reading.
-    private var readOnly: FileError { FileError("write", path, code: 9) }
 }

@@ -53,6 +53,19 @@ public struct SegmentRepair: Sendable {
     public init?(_ log: Log, at offset: Int64) {
         let segment = log.segments.segments[log.segments.index(containing: offset)]
         guard let damage = segment.damage.first(where: { $0.offsets.contains(offset) }) else { return nil }
+        self.init(log, damage: damage, in: segment)
+    }
+
+    /// For all records of a log, whether or not any is damaged; nil if it has none, or some are not in their file yet.
+    public init?(replacingAllOf log: Log) {
+        let end = log.logEndOffset
+        guard end > log.localStartOffset else { return nil }
+        let last = log.segments.segments[log.segments.index(containing: end - 1)]
+        self.init(log, damage: DamagedRange(positions: last.size..<last.size, offsets: end..<end), in: last)
+        extendToStart(of: log)
+    }
+
+    private init?(_ log: Log, damage: DamagedRange, in segment: Segment) {
         knownSize = log.storedSize(of: segment)
         guard damage.positions.upperBound <= knownSize else { return nil }
         self.damage = damage
@@ -87,15 +100,19 @@ public struct SegmentRepair: Sendable {
     public func widened(upTo cut: LogCut, in log: Log) -> SegmentRepair? {
         guard log.generation == generation, max(cut.end, end.end) >= log.cleanedOffset else { return nil }
         guard var repair = SegmentRepair(log, at: firstOffset) else { return nil }
-        repair.isWidened = true
-        repair.start = LogCut(end: firstSegment, segment: firstSegment, position: 0)
-        repair.firstOffset = log.localStartOffset
-        repair.nextOffset = log.localStartOffset
+        repair.extendToStart(of: log)
         if cut.end > end.end, let index = log.segments.index(of: cut.segment) {
             repair.end = cut
             repair.knownSize = max(log.storedSize(of: log.segments.segments[index]), cut.position)
         }
         return repair
+    }
+
+    private mutating func extendToStart(of log: Log) {
+        isWidened = true
+        start = LogCut(end: firstSegment, segment: firstSegment, position: 0)
+        firstOffset = log.localStartOffset
+        nextOffset = firstOffset
     }
 
     // MARK: Fetched batches

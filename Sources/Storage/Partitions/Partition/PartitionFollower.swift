@@ -27,6 +27,8 @@ public enum FollowRefusal: Error, Sendable, Equatable {
     case corrupt
     /// The disk takes no writes now, or the partition has another role.
     case unavailable
+    /// The log may have records that the leader has deleted by compaction. They are replaced first.
+    case missedDeletions
 }
 
 extension HostedPartition {
@@ -68,6 +70,7 @@ public struct PartitionFollower {
         guard acceptsReplicatedBatches, replica.failure == nil, !resources.disk.isFailed(hosted.directory),
             !hosted.status.isDraining
         else { throw .unavailable }
+        try hosted.missedDeletions.check(UnsafeRawBufferPointer(records), fetchOffset: fetchOffset)
         // The disk scheduler hears of the batches only after the last one, because it may write at once. Otherwise:
         //
         // 1. The batches up to offset 25 are written early. The disk is full, so the log is reverted to offset 0.

@@ -1,4 +1,4 @@
-import MartletBytes
+public import MartletBytes
 import MartletDiskScheduler
 import MartletFiles
 import MartletLogStorage
@@ -25,14 +25,16 @@ public struct RepairSource {
     public typealias Fetch = (_ offset: Int64, _ completion: @escaping (_ batches: [UInt8], _ end: Int64) -> Void) ->
         Void
 
-    /// For the broker's log.
-    let name: String
+    /// The broker of the replica; nil for the bucket.
+    let broker: NodeID?
     let fetch: Fetch
 
-    public init(name: String, fetch: @escaping Fetch) {
-        self.name = name
+    public init(broker: NodeID?, fetch: @escaping Fetch) {
+        self.broker = broker
         self.fetch = fetch
     }
+
+    var name: String { broker == nil ? "the bucket" : "another replica" }
 }
 
 /// Repairs a partition's log from the other copies. The broker decides when, and connects to the other replicas.
@@ -45,7 +47,10 @@ public struct PartitionRepair {
     private var resources: PartitionResources { hosted.resources }
 
     /// Whether anything is known to be wrong with the log.
-    public var isNeeded: Bool { hosted.status.rebuildFrom != nil || log.needsSummary || !log.corruptOffsets.isEmpty }
+    public var isNeeded: Bool {
+        hosted.status.rebuildFrom != nil || log.needsSummary || !log.corruptOffsets.isEmpty
+            || hosted.missedDeletions.areSuspected
+    }
 
     /// Whether a repair is under way, and has not failed again and again.
     public var isActive: Bool { hosted.status.repair != .none }
@@ -95,6 +100,7 @@ public struct PartitionRepair {
     ///   - completion: gets whether the log was changed.
     public func attempt(from replicas: [RepairSource], failures: Int, completion: @escaping (Bool) -> Void) {
         if let offset = hosted.status.rebuildFrom { return rebuild(from: offset, completion: completion) }
+        if hosted.missedDeletions.areSuspected { return replaceOldRecords(from: replicas, completion: completion) }
         let damaged = log.corruptOffsets
         guard !damaged.isEmpty else { return restoreSummary(completion: completion) }
         var sources = replicas
@@ -105,7 +111,7 @@ public struct PartitionRepair {
     private var bucket: RepairSource? {
         let pointer = resources.image.remote[hosted.key]
         guard let remoteLogs = resources.remoteLogs, !pointer.offsets.isEmpty else { return nil }
-        return RepairSource(name: "the bucket") { offset, completion in
+        return RepairSource(broker: nil) { offset, completion in
             let end = pointer.offsets.upperBound
             guard pointer.offsets.contains(offset) else { return completion([], end) }
             remoteLogs.downloadBatches(at: offset, of: hosted, pointer: pointer) { completion($0, end) }
@@ -130,6 +136,21 @@ public struct PartitionRepair {
             guard let downloaded else { return completion(false) }
             apply(.summary(downloaded.summary, end: downloaded.offset), completion: completion)
         }
+    }
+
+    /// Takes all records again from the leader: see `MissedDeletions`.
+    private func replaceOldRecords(from replicas: [RepairSource], completion: @escaping (Bool) -> Void) {
+        let leaderEpoch = hosted.replica.leaderEpoch
+        let ended = { (isReplaced: Bool) in
+            if isReplaced { hosted.missedDeletions.ruleOut(in: leaderEpoch) }
+            completion(isReplaced)
+        }
+        // No leader compacts records that are not committed. Gaps there come from the source of a mirror.
+        guard hosted.replica.highWatermark == log.logEndOffset else { return ended(true) }
+        guard case .follower(let leader) = hosted.replica.role,
+            let source = replicas.first(where: { $0.broker == leader }), let repair = SegmentRepair(replacingAllOf: log)
+        else { return ended(false) }
+        fetch(for: repair, from: source, completion: ended)
     }
 
     // MARK: Damaged ranges
@@ -183,14 +204,24 @@ public struct PartitionRepair {
     private func finish(_ repair: SegmentRepair, from source: RepairSource, completion: @escaping (Bool) -> Void) {
         apply(.segments(repair)) { isApplied in
             guard isApplied else { return resources.runOnPool({ repair.abandon() }) { completion(false) } }
-            let offsets = repair.repairedOffsets
-            resources.repairTotals.ranges += 1
-            resources.repairTotals.offsets += Int64(offsets.count)
-            hosted.status.repairedOffsets = (recent + [offsets]).suffix(Self.rememberedRanges)
-            resources.log.warning(
-                "corrupt records were replaced by those of \(source.name): check the disk", metadata: metadata(offsets))
+            // The new records may be those of another replica than the leader.
+            hosted.status.missedDeletions = .unknown
+            reportRepair(of: repair.repairedOffsets, from: source)
             completion(true)
         }
+    }
+
+    private func reportRepair(of offsets: Range<Int64>, from source: RepairSource) {
+        guard !offsets.isEmpty else {
+            return resources.log.info(
+                "a replica of a compacted topic has fetched its records again, because it may have missed deletions",
+                metadata: metadata(log.localStartOffset..<log.logEndOffset))
+        }
+        resources.repairTotals.ranges += 1
+        resources.repairTotals.offsets += Int64(offsets.count)
+        hosted.status.repairedOffsets = (recent + [offsets]).suffix(Self.rememberedRanges)
+        resources.log.warning(
+            "corrupt records were replaced by those of \(source.name): check the disk", metadata: metadata(offsets))
     }
 
     // MARK: Changing the files

@@ -18,6 +18,7 @@ struct PartitionStatus {
     var isBeingEmptied = false
     /// Whether the replica has been in sync under a leader since its log was opened.
     var hasBeenInSync = false
+    var missedDeletions = MissedDeletions.State.unknown
     /// Whether an elected leader is truncating a damaged end. It has no role meanwhile.
     var isDroppingDamagedEnd = false
     /// Whether the broker is elected, but has to recover from the bucket before it leads.
