@@ -64,9 +64,9 @@ def test_a_replaced_topic_and_an_added_partition_are_read_from_their_start(comma
 @alone_and_in_a_group
 @pytest.mark.parametrize("restarts", [0, pytest.param(2, marks=pytest.mark.nightly)])
 def test_nothing_is_skipped_after_a_restore(commands, options, restarts):
-    """Without further restarts the restored broker has the epoch that the reader knows.
+    """The restored broker usually has a later epoch than the reader knows, because it takes that from the clock.
 
-    With them it has an earlier one.
+    After very quick restarts it can have the same one, or an earlier one.
     """
     write(commands, "kept", 1)
     back_up(commands.broker)
@@ -80,7 +80,7 @@ def test_nothing_is_skipped_after_a_restore(commands, options, restarts):
             write(commands, "new", 5)
         reader.wait_for("new4")
         assert "new0" in reader.lines
-        assert options or reader.wait_for("restored")
+        assert options or reader.wait_for("t-0 was truncated")
 
 
 def test_committed_offsets_have_epochs_and_are_validated_by_them(commands):

@@ -203,6 +203,8 @@ import Testing
         for _ in 1...3 {
             try cluster.start(1)
             cluster.wait { cluster.partition("t")?.leader == 1 }
+            // The broker has to learn of its election first.
+            cluster.pass(.seconds(1))
             #expect(try ClusterClient(of: cluster).fetch(from: 0, of: 1).recordBytes > 0)
             cluster.stop(1)
         }
