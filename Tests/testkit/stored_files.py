@@ -49,7 +49,7 @@ PARTITION_FILES = [
     ),
     FileKind("*.snapshot"),
     FileKind("*.start"),
-    FileKind("compacted"),
+    FileKind("compacted-segments"),
     FileKind("leader-epoch-checkpoint"),
     FileKind("offset-gaps"),
     FileKind("partition.metadata"),

@@ -71,7 +71,7 @@ package struct StoppedBroker {
         return try partitions.map { found in
             let end = try LogEnd(
                 of: found.path, recoveryPoint: recoveryPoints?[found.partition], fileSystem, after: replay)
-            let start = max(starts?[found.partition] ?? 0, end.firstSegmentOffset)
+            let start = end.start(checkpointed: starts?[found.partition])
             return ReplicaLog(
                 partition: found.partition, topicID: found.topicID ?? .zero,
                 startOffset: min(start, end.offset), endOffset: end.offset,

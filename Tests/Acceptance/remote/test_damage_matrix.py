@@ -20,7 +20,7 @@ import pytest
 from confluent_kafka import OFFSET_BEGINNING, KafkaError, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from testkit import backups, stored_files
+from testkit import backups, stored_files, wire
 from testkit.cli import martlet
 from testkit.clusters import Cluster
 from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET
@@ -244,6 +244,8 @@ class Trial:
         self.write(self.producer, self.cells, [None, "overwritten"])
 
     def await_compaction(self, brokers):
+        # Compaction waits until the bucket has a segment.
+        backups.checkpoint(self.cluster)
         for cell, broker in itertools.product(self.cells_of("compacted"), brokers):
             wait_until(lambda: cell.records[0].value not in cell.stored_bytes(broker), what="a compaction")
 
@@ -320,12 +322,10 @@ class Trial:
         self.transactional.abort_transaction(PATIENCE_SECONDS)
         # One partition that has lost records would end the earlier producer for all cells.
         self.write(backups.producer(self.cluster, **QUICK_RETRIES), self.cells)
-        self.check_in_sync()
+        self.expect_none(self.out_of_sync, "a replica does not get in sync")
         verification = martlet("cluster", "verify", broker=self.cluster, timeout=3 * PATIENCE_SECONDS)
         self.check_disks()
-        # Below this minimum, the victim's high watermark would stay where it has last heard of it.
-        for topic in TOPICS:
-            self.cluster.call("config", "set", "--topic", topic, "min.insync.replicas=1")
+        self.expect_none(self.behind_high_watermark, "the repaired replica does not learn the high watermark")
         for broker in self.others:
             assert broker.stop() == 0
         self.consume("from the repaired replica alone")
@@ -354,15 +354,26 @@ class Trial:
             partition = cell.topic, cell.partition
             cell.compare(served[partition], " and ".join([when, *sorted(errors[partition])]))
 
-    def check_in_sync(self):
-        def lagging():
-            return [cell for cell, state in self.states() if len(state.isrs) < len(state.replicas)]
-
+    def expect_none(self, find_cells, problem):
         try:
-            wait_until(lambda: not lagging(), PATIENCE_SECONDS)
+            wait_until(lambda: not find_cells(), PATIENCE_SECONDS, interval=0.2)
         except AssertionError:
-            for cell in lagging():
-                cell.problems.append("a replica does not get in sync")
+            for cell in find_cells():
+                cell.problems.append(problem)
+
+    def out_of_sync(self):
+        return [cell for cell, state in self.states() if len(state.isrs) < len(state.replicas)]
+
+    def behind_high_watermark(self):
+        """Alone, the victim is below min.insync.replicas, and serves only what it knows to be committed."""
+
+        def is_behind(cell):
+            last = cell.records[-1].offset
+            response = raw.call("Fetch", 11, **wire.fetch_values(cell.topic, {cell.partition: last}))
+            return response["responses"][0]["partitions"][0]["highWatermark"] <= last
+
+        with contextlib.closing(Raw(self.victim)) as raw:
+            return list(filter(is_behind, self.cells))
 
     def check_disks(self):
         """A consumer cannot tell whether its records have come from the disk or from the bucket."""

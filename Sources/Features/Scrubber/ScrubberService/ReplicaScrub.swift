@@ -67,7 +67,7 @@ final class ReplicaScrub {
     /// Reads the damaged offsets again once the repairs have ended. Otherwise:
     ///
     /// 1. The check finds two damaged batches.
-    /// 2. The first one is repaired. The log is recovered from its files, and forgets the second one.
+    /// 2. The first one is repaired. That moves the second one within its file, so the log forgets it.
     /// 3. The replica passes for intact.
     private func confirmRepairs() {
         guard !damage.isEmpty else { return end(.success(digest)) }

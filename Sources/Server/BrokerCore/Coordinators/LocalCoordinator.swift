@@ -235,6 +235,9 @@ import MartletRuntime
                 } else {
                     load(from: offsets.upperBound)
                 }
+            case .failure(let error) where error.isMissing:
+                hosted.repair.reportBadFile(at: offset)
+                writer.loop.schedule(after: .milliseconds(100)) { [weak self] in self?.load(from: offset) }
             case .failure(let error):
                 writer.log.error(
                     "a coordinator's partition cannot be read",

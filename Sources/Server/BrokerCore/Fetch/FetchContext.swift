@@ -67,9 +67,10 @@ final class FetchContext {
         for target in targets {
             if let known = partitions[target.key] {
                 // In a new leader epoch the follower has discarded the offsets that it was sent.
-                if known.target.wanted.currentLeaderEpoch != target.wanted.currentLeaderEpoch {
-                    known.sentHighWatermark = -1
-                }
+                let isNewEpoch = known.target.wanted.currentLeaderEpoch != target.wanted.currentLeaderEpoch
+                // A follower that asks for the same offset again may have ignored the last response, as during a repair.
+                let isRepeated = isPrivileged && known.target.wanted.fetchOffset == target.wanted.fetchOffset
+                if isNewEpoch || isRepeated { known.sentHighWatermark = -1 }
                 known.target = target
                 markDirty(known)
             } else {

@@ -98,6 +98,7 @@ struct CleanedSegment: ~Copyable {
         segment.log = file
         segment.exists = true
         segment.isSealed = true
+        segment.version = .compacted
         segment.isBeingNamed = true
         return SegmentReplacement(segment: segment, replaced: replaced, location: location)
     }

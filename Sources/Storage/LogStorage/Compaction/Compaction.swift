@@ -33,14 +33,14 @@ public struct Compaction: Sendable {
         let mappedEnd = try fill(&map, scratch, options, host)
         var cleaner = SegmentCleaner(self, mappedEnd: mappedEnd, scratch, options)
         var result = CompactionResult()
+        var list = try disk { () throws(FileError) in try CompactedSegments(in: location) }
         for group in groups(upTo: mappedEnd) {
+            let replacement = try cleaner.clean(group, map, host)
+            if let replacement { try replace(with: replacement, host) }
+            let compacted = replacement?.segment ?? group[0]
+            try disk { () throws(FileError) in try list.add(compacted, firstOffset: segments[0].baseOffset) }
             result.bytesBefore += group.reduce(0) { $0 + $1.size }
-            if let replacement = try cleaner.clean(group, map, host) {
-                try replace(with: replacement, host)
-                result.bytesAfter += replacement.size
-            } else {
-                result.bytesAfter += group.reduce(0) { $0 + $1.size }
-            }
+            result.bytesAfter += compacted.size
         }
         result.cleanedOffset = mappedEnd
         result.isPartial = mappedEnd < upTo
@@ -121,12 +121,16 @@ public struct Compaction: Sendable {
             throw .file(error)
         }
         guard host.install(replacement) else { throw .cancelled }
+        try disk(replacement.complete)
+        host.completeReplacement(replacement)
+    }
+
+    private func disk<Value>(_ body: () throws(FileError) -> Value) throws(CompactionError) -> Value {
         do {
-            try replacement.complete()
+            return try body()
         } catch {
             throw .file(error)
         }
-        host.completeReplacement(replacement)
     }
 }
 

@@ -152,6 +152,7 @@ extension Log {
         }
         segments.segments.replaceSubrange(replaced, with: [replacement.segment])
         segments.hints.removeAll()
+        hasGaps = true
         generation += 1
     }
 

@@ -23,8 +23,7 @@ public struct SegmentReplacement: Sendable {
     /// Gives the files their `.swap` names, the log file last, and makes each name durable in turn: once the log file
     /// has its `.swap` name, its indexes have theirs.
     func publish() throws(FileError) {
-        _ = try location.fileSystem.open("\(location.directory)/\(LogFiles.compactionMarker)", .readWriteCreate)
-        try location.fileSystem.syncDirectory(location.directory)
+        try location.createMarker(LogFiles.gapMarker)
         for kind in indexes { try rename(kind, from: LogFiles.cleanedSuffix, to: LogFiles.swapSuffix) }
         try location.fileSystem.syncDirectory(location.directory)
         try rename(.log, from: LogFiles.cleanedSuffix, to: LogFiles.swapSuffix)

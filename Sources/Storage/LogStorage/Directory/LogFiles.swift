@@ -13,8 +13,8 @@ enum LogFiles {
     static let leaderEpochCheckpoint = "leader-epoch-checkpoint"
     static let partitionMetadata = "partition.metadata"
     static let transactionChecksums = "transaction-index-checksums"
-    /// An empty file that says that compaction has replaced a segment at some time.
-    static let compactionMarker = "compacted"
+    /// See `CompactedSegments`.
+    static let compactedSegments = "compacted-segments"
     static let deletedSuffix = ".deleted"
     static let cleanedSuffix = ".cleaned"
     static let swapSuffix = ".swap"
@@ -31,8 +31,10 @@ enum LogFiles {
     static let lostSummaryMarker = "summary-lost"
     /// See `SegmentSwap`.
     static let segmentSwap = "repaired-segments"
-    /// An empty file that says that a follower has appended batches with gaps between them.
+    /// An empty file that says that gaps between batches are no damage: see `Log.hasGaps`.
     static let gapMarker = "offset-gaps"
+    /// An empty file, named by `Log.upgradeOffset`.
+    static let upgradeSuffix = ".upgraded"
     static let deletedDirectorySuffix = "-delete"
     /// The directory of a partition that is being copied from another log directory.
     static let futureDirectorySuffix = "-future"
@@ -58,6 +60,9 @@ enum LogFiles {
 
     /// The offset in the name of a rebuild's marker.
     static func rebuildOffset(_ name: String) -> Int64? { offset(in: name, suffix: rebuildSuffix) }
+
+    /// The offset in the name of an upgrade's marker.
+    static func upgradeOffset(_ name: String) -> Int64? { offset(in: name, suffix: upgradeSuffix) }
 
     private static func offset(in name: String, suffix: String) -> Int64? {
         guard name.hasSuffix(suffix) else { return nil }

@@ -9,6 +9,8 @@ public struct LogEnd: Sendable {
     public private(set) var offset: Int64 = 0
     /// The base offset of the first segment. A checkpoint may let the log start behind it.
     public private(set) var firstSegmentOffset: Int64 = 0
+    /// What a `StartMarker` or the marker of a restart says.
+    private var markedStart: Int64?
     private var cache = LeaderEpochCache()
 
     /// The leader epochs that have records in the log, the oldest first.
@@ -27,9 +29,11 @@ public struct LogEnd: Sendable {
         let names = try fileSystem.list(directory)
         if let restart = names.compactMap(LogFiles.restartOffset).last {
             firstSegmentOffset = restart
+            markedStart = restart
             offset = restart
             return
         }
+        markedStart = names.compactMap(StartMarker.parse).last?.localStartOffset
         let bases = names.compactMap(LogFiles.parse).filter { $0.kind == .log }.map(\.offset)
         guard let lastBase = bases.last else { return }
         firstSegmentOffset = bases[0]
@@ -54,6 +58,13 @@ public struct LogEnd: Sendable {
                 return
             }
         }
+    }
+
+    /// Where the log starts. The first segment counts only if no start is stored, because a missing file is no deletion.
+    ///
+    /// - Parameter checkpointed: what the log start checkpoint says; nil if it does not name this log.
+    public func start(checkpointed: Int64?) -> Int64 {
+        [checkpointed, markedStart].compactMap { $0 }.max() ?? firstSegmentOffset
     }
 
     /// - Throws: `damaged` where the log ends.

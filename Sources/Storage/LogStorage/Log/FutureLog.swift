@@ -138,10 +138,10 @@ public struct FutureLog: Sendable {
 
     private static func isOfLog(_ name: String) -> Bool {
         LogFiles.parse(name) != nil || StartMarker.parse(name) != nil || LogFiles.rebuildOffset(name) != nil
-            || name.hasSuffix(LogFiles.cutSuffix)
+            || LogFiles.upgradeOffset(name) != nil || name.hasSuffix(LogFiles.cutSuffix)
             || [
                 LogFiles.leaderEpochCheckpoint, LogFiles.transactionChecksums, LogFiles.partitionMetadata,
-                LogFiles.gapMarker, LogFiles.lostSummaryMarker, LogFiles.compactionMarker,
+                LogFiles.gapMarker, LogFiles.lostSummaryMarker, LogFiles.compactedSegments,
             ].contains(name)
     }
 

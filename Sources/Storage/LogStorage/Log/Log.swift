@@ -56,8 +56,10 @@ public final class Log {
     public internal(set) var isCompacting = false
     /// Whether the log's files are being cut. Nothing is appended meanwhile, and queries wait.
     public internal(set) var isTruncating = false
-    /// Whether a follower's log may have gaps that no compaction of its own has made, and its directory says so.
+    /// Whether compaction has changed this log, or batches were replicated with gaps between them. Its directory says so too.
     var hasGaps: Bool
+    /// The segments before this offset are from a version that did not store `hasGaps` when it compacted them.
+    var upgradeOffset: Int64
     var fileUsage = LogDescriptors.Usage()
     /// Everything below this offset was compacted, as the directory's checkpoint says.
     public internal(set) var cleanedOffset: Int64
@@ -89,6 +91,7 @@ public final class Log {
         epochs = recovered.epochs
         snapshots = SnapshotSchedule(recovered)
         hasGaps = recovered.hasGaps
+        upgradeOffset = recovered.upgradeOffset
         undecidedOffsets = recovered.undecidedOffsets
         lostSummaryEnd = recovered.lostSummaryEnd
         cleanedOffset = recovered.cleanedOffset
@@ -103,7 +106,10 @@ public final class Log {
 
     /// Whether compaction removes records from this log, or has done so here or on the replica that it was replicated
     /// from.
-    public var isCompacted: Bool { configuration.cleanupPolicy.contains(.compact) || cleanedOffset > 0 || hasGaps }
+    public var isCompacted: Bool { configuration.cleanupPolicy.contains(.compact) || hasGaps || compactedEnd > 0 }
+
+    /// This replica's compaction may have removed records before this offset. Unlike `cleanedOffset`, it includes an interrupted pass.
+    var compactedEnd: Int64 { max(cleanedOffset, segments.segments.last { $0.version != .original }?.nextOffset ?? 0) }
 
     /// Offsets whose records are lost to damage on the disk, as far as reads have met it since the log was opened.
     public var corruptOffsets: [Range<Int64>] {

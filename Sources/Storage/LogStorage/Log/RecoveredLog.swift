@@ -1,3 +1,5 @@
+import MartletFiles
+
 /// The state of a log after recovery, from which `Log` is made.
 public struct RecoveredLog: Sendable {
     public internal(set) var configuration: LogConfiguration
@@ -36,14 +38,29 @@ public struct RecoveredLog: Sendable {
     var producers: ProducerState
     var epochs: LeaderEpochCache
     var snapshotOffsets: [Int64]
-    /// Whether a follower's log may have gaps behind its recovery point.
+    /// See `Log.hasGaps`.
     var hasGaps = false
+    /// See `Log.upgradeOffset`.
+    var upgradeOffset: Int64 = 0
     var deferredSync = DeferredSync.none
     /// nil if recovery has written all its files.
     var remainder: RecoveryRemainder?
 
     /// Whether the log must not be used before `LogRecovery.sync`.
     public var needsSync: Bool { deferredSync != .none }
+
+    /// Stores that an earlier version has written the sealed segments, so that gaps in them are no damage. Blocks.
+    ///
+    /// - Throws: if the marker cannot be stored, unless the disk is full.
+    public mutating func markUpgraded() throws(FileError) {
+        guard !hasGaps, segments.segments.count > 1 else { return }
+        upgradeOffset = segments.active.baseOffset
+        do {
+            try segments.location.createMarker(LogFiles.digits(upgradeOffset) + LogFiles.upgradeSuffix)
+        } catch {
+            guard error.isOutOfSpace else { throw error }
+        }
+    }
 
     /// What recovery has left to a sync of the file system.
     enum DeferredSync {

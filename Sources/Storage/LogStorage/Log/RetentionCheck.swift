@@ -20,9 +20,9 @@ struct RetentionCheck {
         configuration = log.configuration
         tier = log.tier
         localStartOffset = log.localStartOffset
-        // Where a follower has copied gaps is not known. They are older than the tier, so its first removal covers them.
-        let hasCopiedGaps = log.hasGaps && !log.hasRemoteRecords
-        compactedEnd = hasCopiedGaps ? .max : log.cleanedOffset
+        // Where the gaps are is not known. They are older than the tier, so its first removal covers them.
+        let hasLocalGaps = log.hasGaps && !log.hasRemoteRecords
+        compactedEnd = hasLocalGaps ? .max : log.compactedEnd
         self.now = now
         self.scope = scope
         self.isDiskFull = isDiskFull

@@ -19,8 +19,11 @@ struct LogInventory {
     private(set) var isSummaryLost = false
     /// Whether a repair has begun to put its segments in place.
     private(set) var hasSegmentSwap = false
-    /// Whether a follower has appended batches with gaps between them.
+    /// See `Log.hasGaps`.
     private(set) var hasGaps = false
+    /// See `Log.upgradeOffset`.
+    private(set) var upgradeOffset: Int64 = 0
+    private(set) var hasCompactedSegments = false
     /// Files left by interrupted operations, which are to be removed.
     private(set) var leftovers: [String] = []
     /// Base offsets of complete replacement segments that still have their `.swap` names.
@@ -55,6 +58,10 @@ struct LogInventory {
             }
         } else if name == LogFiles.gapMarker {
             hasGaps = true
+        } else if name == LogFiles.compactedSegments {
+            hasCompactedSegments = true
+        } else if let offset = LogFiles.upgradeOffset(name) {
+            upgradeOffset = offset
         } else if let offset = LogFiles.restartOffset(name) {
             restarts.append(offset)
         } else if let offset = LogFiles.rebuildOffset(name) {

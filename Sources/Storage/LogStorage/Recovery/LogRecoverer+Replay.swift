@@ -84,7 +84,22 @@ extension LogRecoverer {
         events.append(.indexRebuilt(baseOffset: segments[index].baseOffset))
     }
 
+    /// Makes a whole segment a damaged range.
+    private mutating func skipOutdated(_ index: Int) throws(ReadFailure) {
+        let found = segments[index]
+        let range = DamagedRange(positions: 0..<found.size, offsets: found.baseOffset..<found.nextOffset)
+        segments[index].forgetIndexes()
+        segments[index].size = found.size
+        segments[index].nextOffset = found.nextOffset
+        segments[index].damage = [range]
+        try skip(range, in: index)
+    }
+
     private mutating func replay(_ index: Int) throws(ReadFailure) -> WalkedSegment {
+        guard segments[index].version != .outdated else {
+            try skipOutdated(index)
+            return .goesOn
+        }
         let isLast = index == segments.count - 1
         let wasBad = segments[index].hasBadIndexes
         let end = segments[index].nextOffset
@@ -265,11 +280,17 @@ extension LogRecoverer {
         let range = try segments[index].examineDamage(
             at: position, expectedOffset: expectedOffset, limit: min(next ?? .max, segments[index].reach),
             end: next ?? recoveryPoint, location)
+        try skip(range, in: index)
+        return range
+    }
+
+    /// Reports a damaged range, and makes up for what its batches would have told.
+    private mutating func skip(_ range: DamagedRange, in index: Int) throws(ReadFailure) {
         reportDamage(range)
         if range.offsets.overlaps(replayedTo..<Int64.max) {
             try markOpenTransactionsUndecided(before: range.offsets.lowerBound)
         }
-        if range.offsets.upperBound == next {
+        if index + 1 < segments.count, range.offsets.upperBound == segments[index + 1].baseOffset {
             // Whole segments may be missing here. Retention must not take their records for as old as this segment.
             segments[index].lastModified = max(segments[index].lastModified, segments[index + 1].lastModified)
         }
@@ -277,7 +298,6 @@ extension LogRecoverer {
         for entry in storedEpochs.entries where range.offsets.contains(entry.startOffset) {
             epochs.assign(entry.epoch, startOffset: entry.startOffset)
         }
-        return range
     }
 
     private mutating func reportDamage(_ range: DamagedRange) {

@@ -64,6 +64,9 @@ struct LogRecoverer {
     /// Whether the log was emptied to begin anew, as its last process had intended.
     var isRestarted = false
     var hasGaps = false
+    var upgradeOffset: Int64 = 0
+    /// Where the last of the `CompactedSegments` ends.
+    var listedEnd: Int64 = 0
 
     /// Whether the last stop was a clean one, so that the recovery point is the log's end.
     let wasCleanShutdown: Bool
@@ -110,13 +113,17 @@ struct LogRecoverer {
         }
         try store(end: end, logStart: logStart)
         try disk { () throws(FileError) in try storeMarkers(logStart: logStart) }
+        if end < listedEnd {
+            try disk { () throws(FileError) in try CompactedSegments.forget(end..<listedEnd, in: location) }
+        }
         events.append(.recovered(start: logStart, end: end, checkedBytes: checkedBytes))
         return RecoveredLog(
             configuration: configuration, logStartOffset: logStart, logEndOffset: end, syncedOffset: end,
             events: events, deletedOffset: startMarker.deletedOffset, undecidedOffsets: undecidedOffsets,
             lostSummaryEnd: lostSummaryEnd,
             segments: SegmentSet(location: location, segments: segments), producers: producers, epochs: epochs,
-            snapshotOffsets: snapshotOffsets, hasGaps: hasGaps, deferredSync: deferredSync,
+            snapshotOffsets: snapshotOffsets, hasGaps: hasGaps, upgradeOffset: upgradeOffset,
+            deferredSync: deferredSync,
             remainder: remainder(end: end))
     }
 
@@ -126,6 +133,7 @@ struct LogRecoverer {
     ) throws(ReadFailure) -> Bool {
         let inventory = try recoverRestarts(try cleanUp(), recoveryPoint: known)
         hasGaps = inventory.hasGaps
+        upgradeOffset = inventory.upgradeOffset
         startMarkers = inventory.startMarkers
         rebuildMarkers = inventory.rebuilds
         try openSegments(inventory, start: max(start.offset ?? 0, startMarker.localStartOffset), recoveryPoint: known)
@@ -140,6 +148,7 @@ struct LogRecoverer {
             gapLimit = known
         }
         if !hasEpochs { try rebuildEpochs() }
+        if inventory.hasCompactedSegments { try checkCompactedSegments() }
         try findIncompleteSegment(inventory)
         let hasSnapshot = try loadSnapshot(inventory)
         if !hasSnapshot || !hasEpochs || inventory.isSummaryLost { try markSummaryLost() }

@@ -25,6 +25,8 @@ public struct SegmentRepair: Sendable {
     private let segmentLimit: Int64
     private let firstSegment: Int64
     private let isCompacted: Bool
+    /// The size of an outdated file says nothing of how far this log is compacted.
+    private let isOutdated: Bool
     private let damage: DamagedRange
     /// `Log.generation` at the beginning. With another one the positions say nothing any more.
     let generation: UInt64
@@ -61,6 +63,7 @@ public struct SegmentRepair: Sendable {
         segmentLimit = log.configuration.segmentLimit
         firstSegment = log.firstSegmentOffset
         isCompacted = log.isCompacted
+        isOutdated = segment.version == .outdated
         generation = log.generation
         isInActiveSegment = !segment.isSealed
         firstOffset = max(damage.offsets.lowerBound, log.localStartOffset)
@@ -77,6 +80,9 @@ public struct SegmentRepair: Sendable {
     /// The damaged offsets that the new segments have.
     public var repairedOffsets: Range<Int64> { damage.offsets.clamped(to: firstOffset..<nextOffset) }
 
+    /// The offsets whose old bytes are not kept.
+    var replacedOffsets: Range<Int64> { start.end..<end.end }
+
     /// A repair that has not begun, and replaces the log from its start up to `cut`, or up to the end of the damage if that is
     /// later. nil if this log is compacted beyond that, or has changed.
     ///
@@ -85,7 +91,7 @@ public struct SegmentRepair: Sendable {
     /// 1. This replica has removed a value at offset 5, and later its tombstone at offset 50. The other one has both.
     /// 2. The offsets 0 to 9 are repaired. The value is back, and nothing deletes it.
     public func widened(upTo cut: LogCut, in log: Log) -> SegmentRepair? {
-        guard log.generation == generation, max(cut.end, end.end) >= log.cleanedOffset else { return nil }
+        guard log.generation == generation, max(cut.end, end.end) >= log.compactedEnd else { return nil }
         guard var repair = SegmentRepair(log, at: firstOffset) else { return nil }
         repair.isWidened = true
         repair.start = LogCut(end: firstSegment, segment: firstSegment, position: 0)
@@ -111,7 +117,7 @@ public struct SegmentRepair: Sendable {
         if isCompacted, !isWidened, !PlantedBug.repairMixesCompactions.isOn {
             let isLarger = fetchedBytes > damage.positions.count
             let isSmaller = hasAllBatches && fetchedBytes < damage.positions.count
-            if isLarger || isSmaller { return .compactedDifferently }
+            if isLarger || isSmaller || isOutdated { return .compactedDifferently }
         }
         if !hasAllBatches {
             if nextOffset > fetchOffset { return .incomplete }

@@ -8,6 +8,8 @@ struct SegmentSwap: Sendable {
     /// The old segments that begin between the first new one and this offset are removed.
     let endOffset: Int64
 
+    private var offsets: Range<Int64> { newSegments[0]..<max(endOffset, newSegments[0]) }
+
     private static func path(in location: LogLocation) -> String { "\(location.directory)/\(LogFiles.segmentSwap)" }
 
     static func isPending(in location: LogLocation) throws(FileError) -> Bool {
@@ -40,12 +42,13 @@ struct SegmentSwap: Sendable {
                 try fileSystem.rename(temporary, to: location.path(base, .log))
             }
         }
-        for base in segments where base >= newSegments[0] && base < endOffset {
+        for base in segments where offsets.contains(base) {
             for index in [LogFiles.Kind.offsetIndex, .timeIndex, .transactionIndex] {
                 try fileSystem.removeIfPresent(location.path(base, index))
             }
             if !newSegments.contains(base) { try fileSystem.removeIfPresent(location.path(base, .log)) }
         }
         try fileSystem.syncDirectory(location.directory)
+        try CompactedSegments.forget(offsets, in: location)
     }
 }

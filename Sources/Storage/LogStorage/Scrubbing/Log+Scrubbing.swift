@@ -44,6 +44,8 @@ public struct ScrubReading: Sendable {
     public var hasRecords = false
     /// Damage that the log did not know.
     var damage: [DamagedRange] = []
+    /// Whether it has found a gap before `Log.upgradeOffset`, and has stored the marker for it.
+    var hasUnmarkedGap = false
 
     public init(endOffset: Int64 = 0, digestOffsets: Range<Int64> = 0..<0) {
         self.endOffset = endOffset
@@ -53,7 +55,7 @@ public struct ScrubReading: Sendable {
     public var damagedOffsets: [Range<Int64>] { damage.map(\.offsets) }
 }
 
-/// One comparison of an open log with its files, for the blocking pool. It opens them by their paths, and changes nothing.
+/// One comparison of an open log with its files, for the blocking pool. It opens them by their paths, and changes none of them.
 public struct LogScrub: Sendable {
     public typealias Outcome = Result<ScrubReading, ScrubFailure>
 
@@ -108,11 +110,12 @@ extension Log {
     /// Records the damage that a scrub has found. If retention, compaction or a truncation has changed files meanwhile,
     /// whatever looked wrong may be their work, and the outcome is `busy`.
     public func finish(_ scrub: LogScrub, outcome: LogScrub.Outcome) -> LogScrub.Outcome {
-        if case .success(let reading) = outcome, reading.damage.isEmpty { return outcome }
+        if case .success(let reading) = outcome, reading.damage.isEmpty, !reading.hasUnmarkedGap { return outcome }
         guard scrub.generation == generation else { return .failure(.busy) }
         if case .success(let reading) = outcome, case .segment(let read) = scrub.work,
             let index = segments.index(of: read.baseOffset)
         {
+            if reading.hasUnmarkedGap { hasGaps = true }
             for range in reading.damage { segments.segments[index].recordUnlessKnown(range) }
         }
         return outcome
@@ -123,7 +126,10 @@ extension Log {
         beginQuery { (set, mode) throws(ReadFailure) in
             let location = set.location
             for index in set.segments.indices {
-                for offsets in ranges { try set.segments[index].markDamaged(offsets, location, mode) }
+                set.willRead(index)
+                try set.segments[index].repairingAsNeeded(location, mode) { (segment) throws(ReadFailure) in
+                    for offsets in ranges { try segment.markDamaged(offsets, location, mode) }
+                }
             }
         }
     }
@@ -142,12 +148,6 @@ extension Segment {
             DamagedRange(
                 positions: first.position..<(last.position + Int64(last.header.totalSize)),
                 offsets: first.header.baseOffset..<last.header.nextOffset))
-    }
-
-    fileprivate mutating func recordUnlessKnown(_ range: DamagedRange) {
-        guard !damage.contains(where: { $0 == range || $0.positions.overlaps(range.positions) }) else { return }
-        damage.append(range)
-        damage.sort { $0.positions.lowerBound < $1.positions.lowerBound }
     }
 }
 

@@ -16,7 +16,8 @@ struct SegmentScrub: Sendable {
     private let slice: LogSlice
     private let location: LogLocation
     private let epochs: LeaderEpochCache
-    private var mayHaveGaps: Bool
+    private let mayHaveGaps: Bool
+    private let upgradeOffset: Int64
     /// A copy that ends where the file does.
     private var segment: Segment
     private var reading: ScrubReading
@@ -27,6 +28,7 @@ struct SegmentScrub: Sendable {
         location = log.location
         epochs = log.epochs
         mayHaveGaps = log.isCompacted
+        upgradeOffset = log.upgradeOffset
         reading = ScrubReading(endOffset: slice.offsets.upperBound, digestOffsets: digestOffsets)
         segment = original
         // An open file would still have its bytes after it was removed or replaced.
@@ -55,8 +57,8 @@ struct SegmentScrub: Sendable {
         guard try hasSize(segment.writtenSize, kind: .log) else { return .log }
         guard try hasSize(segment.offsetIndex.storedSize, kind: .offsetIndex) else { return .offsetIndex }
         guard try hasSize(segment.timeIndex.storedSize, kind: .timeIndex) else { return .timeIndex }
-        if !mayHaveGaps { mayHaveGaps = try wasEverCompacted() }
         try readBatches()
+        if reading.hasUnmarkedGap { try storeGapMarker() }
         for entry in try entries(of: segment.offsetIndex, kind: .offsetIndex, relativeOffset: { $0.relativeOffset }) {
             guard batch(endingAt: entry.relativeOffset)?.position == Int64(entry.position) else { return .offsetIndex }
         }
@@ -76,11 +78,9 @@ struct SegmentScrub: Sendable {
         }
     }
 
-    /// The log itself may not know: a change of `cleanup.policy` can end its first compaction early, and the cleaner's
-    /// checkpoint can be lost. Its gaps would then stop all consumers.
-    private func wasEverCompacted() throws(ReadFailure) -> Bool {
+    private func storeGapMarker() throws(ReadFailure) {
         do {
-            return try location.fileSystem.status("\(location.directory)/\(LogFiles.compactionMarker)") != nil
+            try location.createMarker(LogFiles.gapMarker)
         } catch {
             throw .file(error)
         }
@@ -132,9 +132,12 @@ struct SegmentScrub: Sendable {
                 return
             }
             guard try walker.isChecksumValid(header),
-                epochs.admits(LeaderEpoch(header.partitionLeaderEpoch), at: header.lastOffset),
-                mayHaveGaps || !isNewGap(from: expected, to: header.baseOffset)
+                epochs.admits(LeaderEpoch(header.partitionLeaderEpoch), at: header.lastOffset)
             else { throw walker.damaged }
+            if !mayHaveGaps, isNewGap(from: expected, to: header.baseOffset) {
+                guard header.baseOffset < upgradeOffset else { throw walker.damaged }
+                reading.hasUnmarkedGap = true
+            }
             add(header, at: walker.batchPosition)
         }
     }

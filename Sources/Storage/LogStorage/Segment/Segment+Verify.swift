@@ -17,10 +17,23 @@ extension Segment {
         let blocks = verified.missing(in: positions)
         guard let first = blocks.first else { return }
         if mode == .cached, verified.end - first * VerifiedBlocks.blockSize > Segment.inlineBytes { throw .needsDisk }
+        if version == .compacted { try checkSize(location) }
         for block in blocks {
             try verify(block, epochs, location, mode)
             verified.insert(block)
         }
+    }
+
+    /// A file of another size may be an older version, and only recovery can tell. The log's own file counts as missing: ENOENT.
+    private mutating func checkSize(_ location: LogLocation) throws(ReadFailure) {
+        guard isSealed, !needsSealing else { return }
+        let fileSize: Int64
+        do {
+            fileSize = try openFile(location).size()
+        } catch {
+            throw .file(error)
+        }
+        guard fileSize == writtenSize else { throw .file(FileError("read", location.path(baseOffset, .log), code: 2)) }
     }
 
     private mutating func verify(
@@ -76,6 +89,12 @@ extension Segment {
         damage.append(range)
         damage.sort { $0.positions.lowerBound < $1.positions.lowerBound }
         return range
+    }
+
+    mutating func recordUnlessKnown(_ range: DamagedRange) {
+        guard !damage.contains(where: { $0 == range || $0.positions.overlaps(range.positions) }) else { return }
+        damage.append(range)
+        damage.sort { $0.positions.lowerBound < $1.positions.lowerBound }
     }
 
     /// The length that a damaged batch declares, if what follows at that distance (the next batch or the end of the

@@ -4,6 +4,14 @@ import MartletRecords
 
 /// A log file and its indexes, as far as they are kept in memory. The last segment of a log is its active one.
 struct Segment: Sendable {
+    /// Which version of its records the file has.
+    enum Version {
+        case original
+        case compacted
+        /// The file is older than a compaction, so all of it counts as damaged. See `CompactedSegments`.
+        case outdated
+    }
+
     /// The least space that a file takes on common file systems, in bytes.
     static let blockSize: Int64 = 4 << 10
 
@@ -41,6 +49,7 @@ struct Segment: Sendable {
     var abortedTransactions: [AbortedTransaction] = []
     var storedAbortedTransactions = 0
 
+    var version = Version.original
     var verified = VerifiedBlocks()
     var damage: [DamagedRange] = []
 

@@ -85,6 +85,7 @@ extension Log {
         epochs = recovered.epochs
         snapshots = SnapshotSchedule(recovered)
         hasGaps = recovered.hasGaps
+        upgradeOffset = recovered.upgradeOffset
         undecidedOffsets = recovered.undecidedOffsets
         lostSummaryEnd = recovered.lostSummaryEnd
         updateLogStart()

@@ -67,9 +67,11 @@ public struct LogTruncation: Sendable {
             try restart.perform()
             return RecoveredLog(after: restart, configuration, now: now)
         }
-        return try LogRecovery.recover(
+        var recovered = try LogRecovery.recover(
             directory: location.directory, fileSystem: location.fileSystem, configuration: configuration,
             wasCleanShutdown: false, recoveryPoint: recoveryPoint, logStartOffset: logStartOffset, now: now)
+        if case .repair(let files) = change { files.keepOtherDamage(in: &recovered.segments) }
+        return recovered
     }
 
     /// Removes the later segments, the newest first, so that a crash leaves no hole, and then the end of the last one.

@@ -137,6 +137,8 @@ public struct BrokerDirectory: Sendable {
             recovered.cleanedOffset = cleanedOffsets[id] ?? 0
             recovered.highWatermark = highWatermarks[id] ?? 0
             recovered.deletedOffset = max(recovered.deletedOffset, deletedOffsets?[id] ?? 0)
+            let isFromEarlierVersion = recoveryEpochs[id] == nil && recoveryPoints[id] ?? 0 > recovered.logStartOffset
+            if isFromEarlierVersion { try recovered.markUpgraded() }
         }
         return recovered
     }

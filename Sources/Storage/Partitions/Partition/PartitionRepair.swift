@@ -77,7 +77,9 @@ public struct PartitionRepair {
     /// Reads the segment that begins at `offset`, so that the log learns which of its records are damaged.
     func examine(from offset: Int64) {
         log.forgetVerification()
-        hosted.runQuery(log.read(from: max(offset, log.localStartOffset), maximumBytes: .max >> 1, upTo: .max)) { _ in
+        hosted.runQuery(log.read(from: max(offset, log.localStartOffset), maximumBytes: .max >> 1, upTo: .max)) {
+            read in
+            if case .failure(let error) = read, error.isMissing { reportBadFile(at: offset) }
             if let offsets = log.corruptOffsets.first { _ = report(offsets) }
         }
     }

@@ -81,6 +81,15 @@ import Testing
         try expectWhole(from: 51)
     }
 
+    @Test func anOfflineRecoveryTakesNoLostSegmentForDeleted() throws {
+        try fill()
+        try lose(segments: 0..<1)
+        #expect(try LogEnd(of: damaged.directory, recoveryPoint: 200, disk).start(checkpointed: 0) == 0)
+        good.log.deleteRecords(before: 51)
+        try #require(good.enforceRetention(now: good.now, highWatermark: 200)).rename()
+        #expect(try LogEnd(of: good.directory, recoveryPoint: 200, good.fileSystem).start(checkpointed: 0) == 51)
+    }
+
     @Test func anOpenLogKeepsItsEndWithoutItsActiveSegment() throws {
         try fill()
         let lost = try lose(segments: (damaged.log.segmentCount - 1)..<damaged.log.segmentCount)

@@ -52,6 +52,14 @@ import Testing
         #expect(damaged.log.corruptOffsets.isEmpty && damaged.log.activeProducers == good.log.activeProducers)
     }
 
+    @Test func otherDamageStaysKnown() throws {
+        damaged.settle(damaged.log.markDamaged([2..<4, 8..<10, 70..<72]))
+        try damaged.repair(from: good)
+        #expect(damaged.log.corruptOffsets == [8..<10, 70..<72])
+        try damaged.apply(.rebuild(from: 0))
+        #expect(damaged.log.corruptOffsets == [8..<10, 70..<72])
+    }
+
     @Test func batchesThatThisLogNeverHadAreRefused() throws {
         var repair = try damage(lastBytes: 500)
         let right = try batch(at: repair.nextOffset)

@@ -153,6 +153,24 @@ extension LogHarness {
         #expect(reopened.log.corruptOffsets.isEmpty)
     }
 
+    @Test func gapsFromBeforeAnUpgradeAreNoDamage() throws {
+        let old = try LogHarness(SimulatedFileSystem(), "/t-0", configuration: .compacted)
+        for index in 0..<60 { try old.append([Keyed("\(index % 40)", "v")]) }
+        try old.roll()
+        try old.compact()
+        for name in ["offset-gaps", "compacted-segments"] { try old.fileSystem.removeFile(old.path(name)) }
+        var recovered = try LogRecovery.recover(
+            directory: old.directory, fileSystem: old.fileSystem, configuration: .small, wasCleanShutdown: false,
+            recoveryPoint: old.log.logEndOffset, logStartOffset: nil, now: old.now)
+        try recovered.markUpgraded()
+
+        let upgraded = try LogHarness(old.fileSystem, old.directory, configuration: .small)
+        try upgraded.scrub()
+        #expect(upgraded.log.corruptOffsets.isEmpty && upgraded.log.isCompacted)
+        try upgraded.reopen()
+        #expect(upgraded.log.isCompacted)
+    }
+
     @Test func aBadSectorIsDamageButAFailedDiskIsNot() throws {
         let disk = SimulatedFileSystem()
         let harness = try makeLog(on: disk, configuration: LogConfiguration())
