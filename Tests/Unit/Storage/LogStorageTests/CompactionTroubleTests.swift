@@ -156,7 +156,8 @@ struct CompactionTroubleTests {
         let last = try #require(bytes.withUnsafeBytes { try batchPositions($0) }.last)
         try harness.replace(firstLog, with: Array(bytes[..<last]))
         try harness.reopen(cleanly: false, recoveryPoint: harness.log.logEndOffset)
-        #expect(throws: CompactionError.corrupt(segment: 0, position: Int64(last))) { try harness.compact() }
+        #expect(harness.log.corruptOffsets.count == 1)
+        #expect(try harness.compact() == nil)
     }
 
     @Test func whatUnpacksToTooMuchIsLeftAlone() throws {
