@@ -3,6 +3,7 @@ import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletRuntime
+import MartletTextFormats
 
 /// Sends the commands for the backup to Martlet's controller. With other brokers they fail with `unsupportedVersion`.
 package struct BackupAdmin {
@@ -58,7 +59,14 @@ extension ManageBackupResponse.BucketDamage {
     package var kind: BucketDamageState { BucketDamageState(rawValue: state) ?? .repairing }
 
     /// For example `orders-3, offsets 10 to 19: lost (KEY)`.
-    package var text: String {
-        "\(topic)-\(partition), offsets \(startOffset) to \(endOffset - 1): \(kind) (\(object))"
+    package var text: String { "\(place): \(kind) (\(object))" }
+
+    var place: String { "\(topic)-\(partition), offsets \(startOffset) to \(endOffset - 1)" }
+
+    package var json: JSON {
+        JSON(members: [
+            "topic": .string(topic), "partition": .integer(partition), "startOffset": .integer(startOffset),
+            "endOffset": .integer(endOffset), "object": .string(object), "state": .string("\(kind)"),
+        ])
     }
 }

@@ -6,7 +6,8 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletRuntime
 
-/// Has every broker scrub its replicas now, and waits until the comparisons and the repairs have ended.
+/// Has every broker scrub its replicas now, and waits until the comparisons and the repairs have ended. The bucket
+/// comes afterwards, because it is repaired from the replicas.
 package final class ClusterVerification {
     private static let pollInterval = Interval.milliseconds(50)
 
@@ -39,16 +40,29 @@ package final class ClusterVerification {
             let listed = orFail(completion) { [self] (all: [RegisteredBroker]) in
                 let brokers = all.filter { request.topics.isEmpty || holders.contains($0.id) }
                 for broker in brokers where broker.isFenced { report.addFailure(of: broker.id, reason: "it is down") }
-                poll(brokers.filter { !$0.isFenced }.map(\.id), wereIdle: false) { completion(.success($0)) }
+                poll(brokers.filter { !$0.isFenced }.map(\.id), wereIdle: false) { [self] in
+                    verifyBucket(completion: completion)
+                }
             }
             client.admin.cluster.describeBrokers(completion: listed)
         }
         client.describeCluster(topics: request.topics, completion: found)
     }
 
+    private func verifyBucket(completion: @escaping AdminCompletion<VerificationReport>) {
+        client.admin.backup.verifyBucket { [self] result in
+            switch result {
+            case .success(let damage):
+                report.bucketDamage = damage?.filter { request.topics.isEmpty || request.topics.contains($0.topic) }
+            case .failure(let error): report.addFailureOfBucket(reason: "\(error)")
+            }
+            completion(.success(report))
+        }
+    }
+
     /// All brokers have to be idle twice in a row. The last one to finish may have shown a difference to another, which had
     /// responded already.
-    private func poll(_ brokers: [Int32], wereIdle: Bool, completion: @escaping (VerificationReport) -> Void) {
+    private func poll(_ brokers: [Int32], wereIdle: Bool, completion: @escaping () -> Void) {
         ScrubberAdmin(client: client).send(request, to: brokers) { [self] results in
             for case (let broker, .failure(let error)) in zip(brokers, results) {
                 report.addFailure(of: broker, reason: "\(error)")
@@ -56,7 +70,7 @@ package final class ClusterVerification {
             let statuses = PartialList(results).items
             report.update(statuses)
             let areIdle = statuses.allSatisfy { !$0.response.isRunning }
-            if areIdle, wereIdle { return completion(report) }
+            if areIdle, wereIdle { return completion() }
             onProgress(report)
             _ = client.loop.schedule(after: areIdle ? .zero : Self.pollInterval) { [self] in
                 poll(statuses.map(\.broker), wereIdle: areIdle, completion: completion)

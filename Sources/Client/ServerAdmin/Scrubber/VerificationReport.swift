@@ -1,5 +1,6 @@
 import MartletAdminCore
 import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletPlainText
 import MartletScrubbing
 import MartletTextFormats
@@ -11,6 +12,10 @@ package struct VerificationReport {
     /// The newest ones, with counters and repairs since the baseline.
     private var statuses: [ScrubberStatus] = []
     private var failures: [String] = []
+    /// What was repaired in the bucket, or is still damaged there; nil unless a bucket was checked.
+    var bucketDamage: [ManageBackupResponse.BucketDamage]?
+
+    mutating func addFailureOfBucket(reason: String) { failures.append("the bucket could not be checked: \(reason)") }
 
     mutating func addFailure(of broker: Int32, reason: String) {
         failures.append("broker \(broker) could not be checked: \(reason)")
@@ -41,7 +46,9 @@ package struct VerificationReport {
         statuses.reduce(0) { $0 &+ Int64(figure($1.response)) }
     }
 
-    private var isDamaged: Bool { has(.damaged) || has(.different) }
+    private var isDamaged: Bool {
+        has(.damaged) || has(.different) || (bucketDamage ?? []).contains { $0.kind != .repaired }
+    }
 
     /// Whether everything was checked, and no damage remains.
     package var isIntact: Bool { !isDamaged && !has(.unchecked) && problems.isEmpty }
@@ -55,18 +62,21 @@ package struct VerificationReport {
         var lines = statuses.flatMap { status in
             status.response.findings.map { "\($0.kindName): broker \(status.broker), \($0.text)" }
         }
+        lines += (bucketDamage ?? []).map { "\($0.kind): bucket, \($0.place) (\($0.object))" }
         lines += problems
         var summary = progressText
         if total(\.badFiles) > 0 { summary += ", found \(counted(total(\.badFiles), "bad file"))" }
         if total(\.repairedOffsets) > 0 { summary += ", repaired \(counted(total(\.repairedOffsets), "offset"))" }
         let trouble = isDamaged ? "damage remains" : "not everything could be checked"
-        lines.append("\(summary): \(isIntact ? "all replicas are intact" : trouble)")
+        let success = bucketDamage == nil ? "all replicas are intact" : "all replicas and the bucket are intact"
+        lines.append("\(summary): \(isIntact ? success : trouble)")
         return lines.map { "\($0.printable)\n" }.joined()
     }
 
     package var json: JSON {
         JSON(members: [
             "intact": .bool(isIntact), "brokers": .array(statuses.map(\.json)),
+            "bucket": bucketDamage.map { JSON.array($0.map(\.json)) } ?? JSON.null,
             "problems": .array(problems.map(JSON.string)),
         ])
     }
