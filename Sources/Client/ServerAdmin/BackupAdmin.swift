@@ -18,7 +18,11 @@ package struct BackupAdmin {
     package func send(
         _ action: BackupAction, isForced: Bool = false, completion: @escaping AdminCompletion<ManageBackupResponse>
     ) {
-        let request = ManageBackupRequest(action: action.rawValue, isForced: isForced)
+        send(request: ManageBackupRequest(action: action.rawValue, isForced: isForced), completion: completion)
+    }
+
+    private func send(request: ManageBackupRequest, completion: @escaping AdminCompletion<ManageBackupResponse>) {
+        let action = BackupAction(rawValue: request.action)
         let responded = orFail(completion) { (response: ManageBackupResponse) in
             guard response.errorCode == .none else {
                 return completion(.failure(ClientError(response.errorCode, response.errorMessage, doing: "the backup")))
@@ -39,12 +43,20 @@ package struct BackupAdmin {
 
     /// Has the cluster compare the bucket's listing with its pointers now, and repair what is damaged.
     ///
-    /// - Parameter completion: gets up to 1,000 ranges that were repaired or are still damaged, the damaged ones first.
-    ///   It gets nil if no backup is running.
-    package func verifyBucket(completion: @escaping AdminCompletion<[ManageBackupResponse.BucketDamage]?>) {
+    /// - Parameters:
+    ///   - topics: those that are read and reported; empty for all.
+    ///   - readsRecords: whether the controller also downloads the records, and compares them with their checksums.
+    ///   - completion: gets up to 1,000 ranges that were repaired or are still damaged, the damaged ones first. It gets nil
+    ///     if no backup is running.
+    package func verifyBucket(
+        topics: [String], readsRecords: Bool,
+        completion: @escaping AdminCompletion<[ManageBackupResponse.BucketDamage]?>
+    ) {
         let described = orFail(completion) { (status: ManageBackupResponse) in
             guard status.kind == .running else { return completion(.success(nil)) }
-            send(.verify) { result in completion(result.map { $0.damage }) }
+            let request = ManageBackupRequest(
+                action: BackupAction.verify.rawValue, topics: topics, readsRecords: readsRecords)
+            send(request: request) { result in completion(result.map { $0.damage }) }
         }
         send(.describe, completion: described)
     }

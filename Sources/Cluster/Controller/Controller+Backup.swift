@@ -154,8 +154,27 @@ extension Controller {
     }
 
     /// Lets the partitions that recover now skip the records that are damaged in the bucket.
+    ///
+    /// After the restore of a complete point, `__transaction_state` is left out. Otherwise:
+    ///
+    /// 1. A partition serves with an open transaction, and relies on its coordinator to end it.
+    /// 2. The coordinator skips the records of that transaction, which then stays open for ever.
     public func skipDamageInRecoveries() -> ControllerResult<ControllerError?> {
-        var changes = image.remote.sortedPointers.filter { $0.pointer.recovery?.skipsDamage == false }
+        guard image.formatLevel.canSkipDamage || !image.isShared else {
+            return ControllerResult(reply: ControllerError(.policyViolation, "Skipping damage needs format level 2."))
+        }
+        let waiting = image.remote.sortedPointers.filter { $0.pointer.recovery?.skipsDamage == false }
+        let coordinatorsID = image.topics[TopicName.transactionState]?.id
+        var changes = waiting.filter {
+            $0.partition.topicID != coordinatorsID || $0.pointer.recovery?.abortsTransactions == true
+        }
+        if changes.isEmpty, !waiting.isEmpty {
+            let message = """
+                Open transactions depend on the records of \(TopicName.transactionState). If these are damaged, restore \
+                again with --allow-damage.
+                """
+            return ControllerResult(reply: ControllerError(.policyViolation, message))
+        }
         for index in changes.indices { changes[index].pointer.recovery?.skipsDamage = true }
         return ControllerResult(records: RemoteRecord.records(of: changes).map { .remote($0) }, reply: nil)
     }

@@ -55,6 +55,7 @@ extension Controller {
             isUncleanAllowed: value(.uncleanLeaderElectionEnable)?.boolean ?? false,
             hasEligibleReplicas: image.hasEligibleReplicas,
             verifiesRemainingReplica: image.formatLevel.hasScrubbers,
+            hasTier: { [image] in image.topics[topic].map(image.hasReplicatedTier) ?? false },
             comparesLogs: image.comparesLogs,
             brokers: image.brokers)
     }

@@ -73,7 +73,7 @@ extension Controller {
         return records(changing: key, from: partition.before, to: next)
     }
 
-    /// Completes a reassignment that only removes replicas, now that a remaining one was verified. It does nothing if the
+    /// Completes a reassignment that has waited until a remaining replica was verified. It does nothing if the
     /// partition has changed since `partitionEpoch`, or if a remaining replica is not in sync.
     public func completeVerifiedReassignment(of key: TopicIDPartition, partitionEpoch: Int32) -> ControllerResult<Void>
     {

@@ -46,9 +46,12 @@ extension DescribeUserScramCredentialsResponse: Outcome {}
 extension ManageScrubberResponse: Outcome {}
 extension ElectLeadersResponse.PartitionResult: Outcome {}
 extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: Outcome {}
+extension JointFreezeResponse: Outcome {}
 extension ListPartitionReassignmentsResponse: Outcome {}
 extension ManageBackupResponse: Outcome {}
 extension ManageMirrorsResponse: Outcome {}
+extension ReadReplicaResponse: Outcome {}
+extension ResolveTransactionsResponse: Outcome {}
 extension ShareGroupDescribeResponse.DescribedGroup: Outcome {}
 extension ShareGroupHeartbeatResponse: Outcome {}
 extension StreamsGroupDescribeResponse.DescribedGroup: Outcome {}

@@ -10,8 +10,10 @@ struct ElectionRules {
     var isUncleanAllowed: Bool
     /// Whether replicas stay eligible that leave the in-sync replicas (KIP-966). Without it the last member never leaves.
     var hasEligibleReplicas: Bool
-    /// Whether a reassignment that only removes replicas waits until a remaining one was verified.
+    /// Whether a reassignment that makes no full copy waits until a remaining one was verified.
     var verifiesRemainingReplica: Bool
+    /// Whether a new replica may begin where the bucket ends. It is a function, because it looks at all partitions.
+    var hasTier: () -> Bool
     /// Whether only a `LogComparison` elects a leader when no in-sync replica is left.
     var comparesLogs: Bool
     /// The brokers that may lead.
@@ -88,19 +90,20 @@ struct PartitionChange {
         }
     }
 
-    /// Takes the removed replicas out once all added ones are in sync. If there are fewer replicas than before, all of them
-    /// must be in sync: otherwise the remaining ones could be those that lag.
+    /// Takes the removed replicas out once all added ones are in sync.
     ///
     /// An added replica is a fresh copy, whose checksums were compared on its way. Without one, being in sync is not enough:
     /// nobody reads a follower's old records, so the replica that leaves may be the last one that has them intact.
+    /// The same holds for a tiered partition, whose added replica copies nothing that the bucket is said to have.
     private mutating func completeReassignment(_ rules: ElectionRules) {
         guard state.isReassigning else { return }
-        if state.isOnlyRemovingReplicas, rules.verifiesRemainingReplica, !hasVerifiedReplica { return }
         let replicas = state.replicas.filter { !state.removingReplicas.contains($0) }
         let inSync = state.inSyncReplicas.filter { !state.removingReplicas.contains($0) }
-        let awaited = state.addingReplicas.count < state.removingReplicas.count ? replicas : state.addingReplicas
+        let awaited = state.replicasAwaitedByReassignment
         let areInSync = awaited.allSatisfy(inSync.contains) || PlantedBug.moveEndsBeforeReplicasAreInSync.isOn
         guard !inSync.isEmpty, areInSync else { return }
+        let mayRemoveLastCopy = !state.removingReplicas.isEmpty && (state.addingReplicas.isEmpty || rules.hasTier())
+        if mayRemoveLastCopy, rules.verifiesRemainingReplica, !hasVerifiedReplica { return }
         setReplicas(replicas) { _ in .zero }
         state.inSyncReplicas = inSync
         state.addingReplicas = []

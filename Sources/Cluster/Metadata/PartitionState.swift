@@ -40,8 +40,12 @@ public struct PartitionState: Sendable, Equatable {
     /// Whether the partition is moving to other replicas.
     public var isReassigning: Bool { !addingReplicas.isEmpty || !removingReplicas.isEmpty }
 
-    /// Whether the reassignment under way removes replicas without making a new copy.
-    public var isOnlyRemovingReplicas: Bool { addingReplicas.isEmpty && !removingReplicas.isEmpty }
+    /// The replicas that have to be in sync before the reassignment under way ends. If there will be fewer replicas than
+    /// before, these are all that remain: otherwise the remaining ones could be those that lag.
+    public var replicasAwaitedByReassignment: [NodeID] {
+        guard addingReplicas.count < removingReplicas.count else { return addingReplicas }
+        return replicas.filter { !removingReplicas.contains($0) }
+    }
 
     /// How many replicas must be in sync for the high watermark to advance.
     ///

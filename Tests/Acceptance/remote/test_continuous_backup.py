@@ -89,7 +89,7 @@ def test_a_bucket_keeps_large_and_small_partitions(make_broker, server, restore,
         produce(original, "events", [f"small {partition}"], partition)
     store = checkpoint(original)["store"]
 
-    # 40 MB are three extents. All other partitions share one object, and all manifests another and its copy.
+    # 40 MB are three extents. All other partitions share one object, and all manifests another and its duplicate.
     assert len(server.keys(f"large/{store}/data/")) == 6
     assert backup.verify("--read")["damage"] == []
     restored = restore(backup)

@@ -79,6 +79,7 @@ def test_a_restore_skips_what_its_plan_names(make_broker, backup, settings, is_m
     await_recovery(restored.start())
     assert values(restored, "orders") == ["before", "after"]
     status = checkpoint(restored)
+    wait_until(lambda: 2 * len(list(backup.folder.glob("*/data/*-duplicate"))) == len(backup.files_with(b"MRTM")))
     assert backup.verify("--read", "--store", status["store"], "--point", status["point"])["damage"] == []
     restored.restart_after_kill()
     assert values(restored, "orders") == ["before", "after"]
@@ -96,6 +97,21 @@ def test_corruption_that_the_download_finds_can_be_skipped(make_broker, backup):
     await_recovery(restored)
     assert values(restored, "orders") == ["before", "after"]
     assert "skipped records that are damaged" in restored.log_text()
+
+
+def test_damaged_coordinators_are_skipped_only_by_a_new_restore(make_broker, backup):
+    back_up_three_extents(make_broker(settings=backup.settings).start(), backup)
+    corrupt(backup.files_with(b"writer")[0], b"writer")
+    restored = make_broker("restored", settings=backup.settings)
+    backup.restore(restored)
+    restored.start()
+    wait_until(lambda: backups.status(restored)["recoveringPartitions"] == 1)
+    assert "--allow-damage" in run(restored, "remote", "skip-damage", "--yes", status=1).stderr
+
+    second = make_broker("second", settings=backup.settings)
+    backup.restore(second, "--allow-damage", "--store", backup.stores()[0]["store"])
+    await_recovery(second.start())
+    assert values(second, "orders") == ["before", "doomed", "after"]
 
 
 def test_identities_points_and_pins_survive_a_loss_and_are_written_again(make_broker, backup):
@@ -118,13 +134,15 @@ def test_identities_points_and_pins_survive_a_loss_and_are_written_again(make_br
     assert [path for path in lost if not path.exists()] == []
 
 
-def test_a_claim_is_refused_if_tiered_records_are_gone(make_broker, backup):
+@pytest.mark.parametrize("collected", ["records", "points"])
+def test_a_claim_is_refused_if_tiered_records_are_gone(make_broker, backup, collected):
+    """A collection that has deleted only the points may still be running."""
     broker = make_broker(settings=backup.settings).start()
     create_topic(broker, "orders", **TIERED)
     produce(broker, "orders", ["doomed"])
     checkpoint(broker)
     wait_until(lambda: not (broker.data / "orders-0" / f"{0:020}.log").exists())
-    for path in backup.files_with(b"doomed"):
+    for path in backup.files_with(b"doomed") if collected == "records" else list(backup.folder.glob("*/points/*")):
         path.unlink()
     assert "martlet remote restore" in run(broker, "remote", "claim", status=1).stderr
     assert [store["pinnedBy"] for store in backup.stores()] == [[]]

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import tarfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from confluent_kafka import KafkaException
@@ -593,13 +594,12 @@ def test_segments_stay_until_the_disk_has_their_pointer(tmp_path):
         wait_until(lambda: offset(leader, EARLIEST_LOCAL) == 10)
 
 
-def verify_bucket(broker):
-    """The offsets and the state of each range that the action `verify` of ManageBackup reports."""
-    with contextlib.closing(Raw(broker, timeout=60)) as raw:
-        response = raw.call("ManageBackup", 0, action=5)
-    assert response["errorCode"] == 0
-    states = ["repairing", "repaired", "lost"]
-    return [(row["startOffset"], row["endOffset"], states[row["state"]]) for row in response.get("damage", [])]
+def verify_bucket(servers, *arguments):
+    """The offsets and the state of each range of the bucket that `martlet cluster verify` reports."""
+    result = run(servers, "cluster", "verify", "--json", *arguments)
+    rows = json.loads(result.stdout)["bucket"]
+    assert result.returncode == any(row["state"] != "repaired" for row in rows), result.stdout
+    return [(row["startOffset"], row["endOffset"], row["state"]) for row in rows]
 
 
 DAMAGES = {
@@ -633,6 +633,42 @@ def test_a_damaged_object_is_uploaded_again_before_its_segment_leaves(make_broke
     assert len(backup.files_with(b"intact")) == 1
 
 
+def test_a_verification_repairs_the_bucket_of_a_plain_topic(make_broker, backup, tmp_path):
+    broker = make_broker(settings=backup.settings).start()
+    create_topic(broker, "events")
+    produce(broker, "events", ["doomed"])
+    checkpoint(broker)
+    DAMAGES["corrupt"](*backup.files_with(b"doomed"))
+
+    report = call(broker, "cluster", "verify", "events", "--read-bucket")
+
+    assert "repaired: bucket, events-0, offsets 0 to 0" in report
+    assert "all replicas and the bucket are intact" in report
+    assert backup.verify("--read", "--point", checkpoint(broker)["point"])["damage"] == []
+    backup.folder.rename(tmp_path / "away")
+    assert "the bucket could not be checked" in run(broker, "cluster", "verify", status=1).stdout
+
+
+@pytest.mark.nightly
+def test_a_move_keeps_the_last_good_copy(tmp_path):
+    backup = Backup.in_directory(tmp_path / "bucket", interval_ms=3_600_000)
+    with Cluster(tmp_path, backup.settings | {"martlet.shards": 3}) as cluster:
+        create_topic(cluster, "events", 1, 1, **{"remote.storage.enable": "true", "min.insync.replicas": "1"})
+        target = describe(cluster)["partitions"][0]["leader"] % 3 + 1
+        produce(cluster, "events", ["doomed"])
+        checkpoint(cluster)
+        DAMAGES["corrupt"](*backup.files_with(b"doomed"))
+
+        with ThreadPoolExecutor() as pool:
+            move = pool.submit(cluster.call, "cluster", "move", "events", "--to", str(target))
+            # The move waits for the round that repairs the object.
+            wait_until(lambda: checkpoint(cluster) and move.done())
+            move.result()
+
+        assert backup.files_with(b"doomed")
+        assert values(cluster, "events") == ["doomed"]
+
+
 @pytest.mark.parametrize("copy", [0, 1])
 @pytest.mark.parametrize("damage", ["missing", "corrupt"])
 def test_a_manifest_survives_the_loss_of_either_copy(tiered_broker, backup, damage, copy):
@@ -662,13 +698,16 @@ def test_a_bucket_that_is_set_back_gets_what_the_disk_still_has(tiered_broker, b
     if restarts:
         broker.restart_after_kill()
 
-    checkpoint(broker)
+    run(broker, "remote", "checkpoint", "--retry-for", "0", status=1)
 
     assert backup.files_with(b"on the disk")
     assert verify_bucket(broker) == [(1, 2, "lost")]
+    create_topic(broker, "other")
+    assert verify_bucket(broker, "other") == []
     configure(broker, "local.retention.bytes=0")
     produce(broker, "events", ["new"])
-    offload(broker)
+    assert "trim their topics" in run(broker, "remote", "checkpoint", "--retry-for", "0", status=1).stderr
+    wait_until(lambda: offset(broker, EARLIEST_LOCAL) == 4)
     assert b"old" in fetch(broker, 0)[1]
     assert fetch(broker, 1) == (CORRUPT_MESSAGE, b"")
     assert b"on the disk" in fetch(broker, 2)[1]

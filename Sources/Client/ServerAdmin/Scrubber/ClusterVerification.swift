@@ -13,18 +13,21 @@ package final class ClusterVerification {
 
     private let client: Client
     private let request: ManageScrubberRequest
+    private let readsBucket: Bool
     private let onProgress: (VerificationReport) -> Void
     private var report = VerificationReport()
 
     /// - Parameters:
     ///   - topics: empty for all.
     ///   - bytesPerSecond: the limit of each broker; nil for none.
+    ///   - readsBucket: whether the bucket's records are downloaded. Otherwise only its listing is compared.
     ///   - id: must be new, and not zero.
     package init(
-        client: Client, topics: [String], bytesPerSecond: Int64?, id: UUID,
+        client: Client, topics: [String], bytesPerSecond: Int64?, readsBucket: Bool, id: UUID,
         onProgress: @escaping (VerificationReport) -> Void
     ) {
         self.client = client
+        self.readsBucket = readsBucket
         self.onProgress = onProgress
         request = ManageScrubberRequest(verificationId: id, topics: topics, bytesPerSecond: bytesPerSecond ?? 0)
     }
@@ -50,10 +53,9 @@ package final class ClusterVerification {
     }
 
     private func verifyBucket(completion: @escaping AdminCompletion<VerificationReport>) {
-        client.admin.backup.verifyBucket { [self] result in
+        client.admin.backup.verifyBucket(topics: request.topics, readsRecords: readsBucket) { [self] result in
             switch result {
-            case .success(let damage):
-                report.bucketDamage = damage?.filter { request.topics.isEmpty || request.topics.contains($0.topic) }
+            case .success(let damage): report.bucketDamage = damage
             case .failure(let error): report.addFailureOfBucket(reason: "\(error)")
             }
             completion(.success(report))

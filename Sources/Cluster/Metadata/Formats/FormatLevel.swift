@@ -11,12 +11,13 @@
 /// | | Kinds of records for the origins of mirrored rules and schemas, and for a secret without users. |
 /// | | A version byte in the cursors and event ids of the HTTP API. |
 /// | 2 | A second copy of the entry in `metadata-entry-checkpoint`. |
-/// | | Brokers compare their replicas, and verify one before a reassignment only removes others. |
+/// | | Brokers compare their replicas, and verify one before a reassignment removes others without a full copy. |
 /// | | The result of an election that has compared logs, in version 2 of a partition's record. |
 /// | | The lowest leader epoch of a single broker's start, in version 1 of `LeaderEpochRiseRecord`. |
-/// | | A second copy of each object with manifests or a page. |
+/// | | A duplicate of each object of the bucket that has no records. |
 /// | | That `remote.log.delete.on.disable` has been applied, in version 3 of a manifest. |
-/// | | The steps of BackupRound for distant brokers and for open transactions. |
+/// | | The requests JointFreeze and ResolveTransactions. |
+/// | | That a recovery in a running cluster skips damage, in a flag of its pointer. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -45,8 +46,11 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     /// Whether a manifest says of each extent whether its age is verified.
     public var hasVerifiedExtentAges: Bool { self >= .one }
 
-    /// Whether each object with manifests or a page is stored twice.
-    public var hasManifestCopies: Bool { self >= .two }
+    /// Whether the bucket has each identity, restore point, pin, manifest and page twice.
+    public var hasDuplicateObjects: Bool { self >= .two }
+
+    /// Whether every broker knows `PendingRecovery.skipsDamage`.
+    public var canSkipDamage: Bool { self >= .two }
 
     /// Whether a manifest says that `remote.log.delete.on.disable` has been applied.
     public var hasDeletionOnDisable: Bool { self >= .two }
@@ -64,7 +68,7 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     public var hasClockLeaderEpochs: Bool { self >= .two }
 
     /// Whether brokers ask each other to freeze together, and for the outcomes of open transactions.
-    public var hasBackupPeerSteps: Bool { self >= .two }
+    public var hasBackupPeerRequests: Bool { self >= .two }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

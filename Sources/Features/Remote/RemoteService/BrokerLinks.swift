@@ -1,5 +1,6 @@
 import MartletBrokerCore
 import MartletBytes
+import MartletController
 import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -7,7 +8,7 @@ import MartletMetadata
 import MartletRemoteStorage
 import MartletRuntime
 
-/// Sends the steps of a round to the brokers: to this one by a message, and to the others by the request BackupRound.
+/// Sends the steps of a round to the brokers: to this one by a message, and to the others by a request.
 final class BrokerLinks: RoundParticipants {
     private let context: BrokerContext
     private let shards: ShardChannel
@@ -33,7 +34,7 @@ final class BrokerLinks: RoundParticipants {
         let request = BackupRoundRequest(
             step: step.rawValue, store: Int64(bitPattern: round.store.rawValue), round: round.number,
             timeLimitMs: Int32(clamping: timeLimitMs), damagedObjects: damaged.map { .init($0) })
-        send(request, to: broker, timeoutMs: timeoutMs, completion: completion)
+        send(request, to: broker, timeoutMs: timeoutMs, convert: { StepResponse($0) }, completion: completion)
     }
 
     func send(
@@ -43,11 +44,14 @@ final class BrokerLinks: RoundParticipants {
         guard broker.id != context.nodeID else {
             return shards.call(0, { $0.jointFreeze.serve(step, of: round, completion: $1) }, completion: completion)
         }
-        send(BackupRoundRequest(step, of: round), to: broker, timeoutMs: timeoutMs, completion: completion)
+        send(
+            JointFreezeRequest(step, of: round), to: broker, timeoutMs: timeoutMs,
+            convert: { StepResponse(problem: $0.problem) }, completion: completion)
     }
 
-    private func send(
-        _ request: BackupRoundRequest, to broker: BrokerImage, timeoutMs: Int64,
+    private func send<Request: KafkaRequest>(
+        _ request: Request, to broker: BrokerImage, timeoutMs: Int64,
+        convert: @escaping (Request.Response) -> StepResponse,
         completion: @escaping (StepResponse) -> Void
     ) {
         guard let connection = connections.connection(to: broker) else {
@@ -55,18 +59,22 @@ final class BrokerLinks: RoundParticipants {
         }
         connection.send(request, deadline: loop.now + .milliseconds(timeoutMs)) { result in
             switch result {
-            case .success(let response): completion(StepResponse(response))
+            case .success(let response): completion(convert(response))
             case .failure(let error): completion(StepResponse(problem: "a request to it has failed: \(error)"))
             }
         }
     }
 }
 
+extension Outcome {
+    fileprivate var problem: String? { errorCode == .none ? nil : errorMessage ?? "\(errorCode)" }
+}
+
 extension StepResponse {
     fileprivate init(_ response: BackupRoundResponse) {
         let cuts = response.cuts.filter { $0.startOffset >= 0 && $0.startOffset <= $0.endOffset }
         self.init(
-            problem: response.errorCode == .none ? nil : response.errorMessage ?? "\(response.errorCode)",
+            problem: response.problem,
             cuts: cuts.map { cut in
                 let key = TopicIDPartition(topicID: cut.topicId, partition: cut.partition)
                 return ReportedCut(

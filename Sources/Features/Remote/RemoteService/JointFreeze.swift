@@ -69,7 +69,7 @@ final class JointFreeze {
 
     /// A failed request needs no report, because its receiver then misses the announcement.
     private func announce(frozen: [NodeID], in round: RoundID, completion: @escaping () -> Void) {
-        let request = BackupRoundRequest(.announce(frozen: frozen), of: round)
+        let request = JointFreezeRequest(.announce(frozen: frozen), of: round)
         let receivers = (attempt?.others ?? []).compactMap {
             connections.connection(to: service.view.image.brokers[$0])
         }

@@ -56,6 +56,9 @@ package final class RemoteStorageService: ShardService {
         [
             ServedApi(.manageBackup, self, ManageBackupHandler.handle),
             ServedApi(.backupRound, self, BackupRoundHandler.handle),
+            ServedApi(.readReplica, self, ReadReplicaHandler.handle),
+            ServedApi(.resolveTransactions, self, ResolveTransactionsHandler.handle),
+            ServedApi(.jointFreeze, self, JointFreezeHandler.handle),
         ]
     }
 

@@ -56,6 +56,7 @@ final class RemoteWorker {
     }
     private let driverParts: RoundDriver.Parts
     private lazy var driver = RoundDriver(driverParts) { [unowned self] in report($0) }
+    private(set) lazy var requestedRounds = RequestedRounds(of: driver)
 
     static func start(
         _ setup: RemoteSetup, context: BrokerContext, shards: [ShardChannel.Sender]
@@ -119,10 +120,6 @@ final class RemoteWorker {
             completion(response)
         }
     }
-
-    func checkpoint(completion: @escaping RemoteCompletion<RoundOutcome>) { driver.checkpoint(completion: completion) }
-
-    func verify(completion: @escaping RemoteCompletion<[ObjectDamage]>) { driver.verify(completion: completion) }
 
     /// Has an object repaired that could not be read.
     func suspect(_ object: DamagedObject) {

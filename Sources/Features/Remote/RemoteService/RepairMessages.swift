@@ -4,7 +4,7 @@ import MartletLogStorage
 import MartletMetadata
 import MartletRemoteStorage
 
-// The values of a repair, as the fields of BackupRound and back.
+// The values of a repair, as the fields of BackupRound and ReadReplica, and back.
 
 extension BackupRoundRequest.ObjectToRepair {
     init(_ id: DamagedObject) {
@@ -41,8 +41,8 @@ extension BackupRoundResponse.ReportedDamage {
     }
 }
 
-extension BackupRoundResponse.FoundRecords {
-    init(_ records: ReplicaRecords) {
+extension ReadReplicaResponse {
+    init(records: ReplicaRecords) {
         self.init(
             startOffset: records.startOffset, batches: records.batches,
             abortedTransactions: AbortedTransaction.encode(records.aborted),
@@ -52,7 +52,7 @@ extension BackupRoundResponse.FoundRecords {
 
 extension ReplicaRecords {
     /// Returns nil if a field is not valid.
-    init?(_ found: BackupRoundResponse.FoundRecords) {
+    init?(_ found: ReadReplicaResponse) {
         guard let transactions = AbortedTransaction.decode(found.abortedTransactions) else { return nil }
         self.init()
         startOffset = found.startOffset

@@ -11,10 +11,8 @@ import MartletRemoteStorage
 import MartletReplication
 import MartletRuntime
 
-/// Reads the disks of replicas for a leader: its own by a message, and the others by the request BackupRound.
+/// Reads the disks of replicas for a leader: its own by a message, and the others by the request ReadReplica.
 final class ReplicaReads: ReplicaLogs {
-    /// The value of `BackupRoundRequest.step` for such a read. It is no `RoundStep`.
-    static let step: Int8 = 100
     private static let timeout = Interval.seconds(15)
 
     private let nodeID: NodeID
@@ -49,13 +47,12 @@ final class ReplicaReads: ReplicaLogs {
         guard let connection = connections.connection(to: image.brokers[broker]) else {
             return completion(.failure(failure))
         }
-        let wanted = BackupRoundRequest.WantedRecords(
+        let request = ReadReplicaRequest(
             topicId: partition.topicID, partition: partition.partition, startOffset: offsets.lowerBound,
             endOffset: offsets.upperBound)
-        connection.send(BackupRoundRequest(step: Self.step, read: wanted), deadline: loop.now + Self.timeout) {
-            result in
+        connection.send(request, deadline: loop.now + Self.timeout) { result in
             guard case .success(let response) = result, response.errorCode == .none,
-                let records = ReplicaRecords(response.read)
+                let records = ReplicaRecords(response)
             else { return completion(.failure(failure)) }
             completion(.success(records))
         }

@@ -122,10 +122,10 @@ final class ShardRecoveringLog: RecoveringLog {
         self.channel = channel
     }
 
-    func compare(with ends: [RecordEnd], completion: @escaping RemoteCompletion<LogComparison>) {
+    func compare(with ends: [RecordEnd], completion: @escaping RemoteCompletion<RecoveringLogState>) {
         withPartition(completion: completion) { _, hosted, reply in
             let common = ends.filter { hosted.recovery.hasRecords(before: $0.offset, lastEpoch: $0.lastEpoch) }
-            var comparison = LogComparison(
+            var comparison = RecoveringLogState(
                 commonEnd: common.map(\.offset).max(), offsets: hosted.log.localStartOffset..<hosted.log.logEndOffset,
                 isCompacted: hosted.log.isCompacted, isTiered: hosted.log.tier != nil && hosted.tiering.isEnabled)
             comparison.lastEpoch = hosted.log.leaderEpoch(at: hosted.log.logEndOffset - 1) ?? .unknown

@@ -39,18 +39,18 @@ final class TransactionOutcomes {
         let image = view.image
         // The producers of a mirrored topic, and those from before a restore, belong to another cluster.
         let open = hosted.isReadOnly ? [] : hosted.log.openTransactions.filter { $0.id >= image.remote.firstProducerID }
-        guard !open.isEmpty, image.formatLevel.hasBackupPeerSteps || !image.isShared else {
+        guard !open.isEmpty, image.formatLevel.hasBackupPeerRequests || !image.isShared else {
             return completion(.success([]))
         }
-        var request = BackupRoundRequest(step: PeerStep.resolveTransactions.rawValue)
+        var request = ResolveTransactionsRequest()
         request.openTransactions = open.map { producer in
-            BackupRoundRequest.OpenTransaction(
+            ResolveTransactionsRequest.OpenTransaction(
                 topic: hosted.id.topic, partition: hosted.id.partition, producerId: producer.id,
                 producerEpoch: producer.epoch)
         }
         let partitions = image.topics[TopicName.transactionState]?.partitions ?? []
         let leaders = Set(partitions.map(\.leader)).sorted()
-        let collector = ResultCollector<BackupRoundResponse>(count: leaders.count) { all in
+        let collector = ResultCollector<ResolveTransactionsResponse>(count: leaders.count) { all in
             let responses = all.filter { $0.errorCode == .none }
             let committed = Set(responses.flatMap(\.committedProducers))
             let decided = committed.union(responses.flatMap(\.abortedProducers))
@@ -66,10 +66,11 @@ final class TransactionOutcomes {
     }
 
     private func send(
-        _ request: BackupRoundRequest, to broker: NodeID, completion: @escaping (BackupRoundResponse) -> Void
+        _ request: ResolveTransactionsRequest, to broker: NodeID,
+        completion: @escaping (ResolveTransactionsResponse) -> Void
     ) {
         if broker == view.nodeID { return coordinators.resolve(request.openTransactions, completion: completion) }
-        let unavailable = BackupRoundResponse(errorCode: .coordinatorNotAvailable)
+        let unavailable = ResolveTransactionsResponse(errorCode: .coordinatorNotAvailable)
         guard let connection = connections.connection(to: view.image.brokers[broker]) else {
             return completion(unavailable)
         }

@@ -17,6 +17,7 @@ final class LocalReplicas {
         let highWatermark: Int64
         let corruptOffsets: [Range<Int64>]
         let isRepairing: Bool
+        let hasRemoteRecords: Bool
     }
 
     private static let pollInterval = Interval.milliseconds(100)
@@ -91,7 +92,7 @@ final class LocalReplicas {
             let facts = Facts(
                 offsets: hosted.log.storedOffsets, segments: hosted.log.storedSlices,
                 highWatermark: hosted.replica.highWatermark, corruptOffsets: hosted.log.corruptOffsets,
-                isRepairing: hosted.repair.isActive)
+                isRepairing: hosted.repair.isActive, hasRemoteRecords: hosted.log.hasRemoteRecords)
             reply(.success(facts))
         }
     }
@@ -102,6 +103,14 @@ final class LocalReplicas {
             completion(outcome)
         }
         call(key, completion: counted) { [pool] hosted, reply in hosted.scrub(target, on: pool, completion: reply) }
+    }
+
+    /// See `PartitionTiering.verifyRemoteRecords`.
+    func verifyRemoteRecords(of key: TopicIDPartition, from offset: Int64, completion: @escaping (Bool) -> Void) {
+        let verified = { (result: Result<Bool, ScrubFailure>) in completion((try? result.get()) ?? false) }
+        call(key, completion: verified) { hosted, reply in
+            hosted.tiering.verifyRemoteRecords(from: offset) { reply(.success($0)) }
+        }
     }
 
     /// Has a log recovered from its files.

@@ -11,7 +11,7 @@ import MartletPartitions
 import MartletRuntime
 import MartletScrubbing
 
-/// Completes the reassignments that only remove replicas, once this broker's replica has all that the leaving ones have.
+/// Completes the reassignments that make no full copy, once this broker's replica can read all that the leaving ones have.
 ///
 /// Each remaining broker does this, and the first one to succeed ends it for all. A replica is *queued*, then *read*, and
 /// then *judged* until its reassignment has ended. Nothing is stored: after a restart, the replica is read again.
@@ -42,7 +42,7 @@ final class ReassignmentVerifier {
         checks = checks.filter { isAwaited($0.key) }
         if let reading, !isCurrent(reading) { cancelReading() }
         let topics = delta.changedTopics.compactMap { delta.image.topics[$0] }
-        let shrinking = topics.filter { $0.partitions.contains(where: \.isOnlyRemovingReplicas) }
+        let shrinking = topics.filter { topic in topic.partitions.contains { !$0.removingReplicas.isEmpty } }
         for key in replicas.keys(in: shrinking) where isAwaited(key) && checks[key] == nil { enqueue(key) }
         readNext()
     }
@@ -52,10 +52,12 @@ final class ReassignmentVerifier {
         cancelReading()
     }
 
+    /// The controller has ended any other reassignment whose replicas are in sync.
     private func isAwaited(_ key: TopicIDPartition) -> Bool {
-        guard let state = replicas.state(of: key), state.isOnlyRemovingReplicas else { return false }
-        let remaining = state.replicas.filter { !state.removingReplicas.contains($0) }
-        return remaining.contains(replicas.view.nodeID) && remaining.allSatisfy(state.inSyncReplicas.contains)
+        guard let state = replicas.state(of: key), !state.removingReplicas.isEmpty else { return false }
+        let node = replicas.view.nodeID
+        let awaited = state.replicasAwaitedByReassignment + [node]
+        return !state.removingReplicas.contains(node) && awaited.allSatisfy(state.inSyncReplicas.contains)
     }
 
     private func isCurrent(_ check: ReplicaScrub) -> Bool { checks[check.key] === check }
@@ -112,13 +114,29 @@ final class ReassignmentVerifier {
             }
             // A broker that was removed from the cluster does not come back with its records.
             let leaving = state.removingReplicas.filter { replicas.view.image.brokers[$0] != nil }
-            confirmLoss(of: facts.corruptOffsets, in: check.key, on: leaving) { [self] isConfirmed in
+            let conclude = { [self] (isConfirmed: Bool) in
                 if isConfirmed { return complete(check, partitionEpoch: state.partitionEpoch) }
                 log.warning(
-                    "a reassignment waits: a replica that is to leave may have records that are damaged here",
+                    "a reassignment waits: a replica that is to leave may have records that are damaged here or in the bucket",
                     at: replicas.loop.now, metadata: ["partition": "\(replicas.name(of: check.key))"])
                 judge(check, after: Self.longPause)
             }
+            confirmLoss(of: facts.corruptOffsets, in: check.key, on: leaving) { [self] isConfirmed in
+                guard isConfirmed, facts.hasRemoteRecords, !leaving.isEmpty else { return conclude(isConfirmed) }
+                verifyBucket(of: check.key, forDisksOf: leaving, completion: conclude)
+            }
+        }
+    }
+
+    /// Verifies the bucket's copy of the records that these brokers have on their disks, and this one does not. A broker that
+    /// does not respond may have any record.
+    private func verifyBucket(
+        of key: TopicIDPartition, forDisksOf brokers: [NodeID], completion: @escaping (Bool) -> Void
+    ) {
+        remote.send(ReadReplicaRequest(topicId: key.topicID, partition: key.partition), to: brokers) {
+            [replicas] responses in
+            let start = responses?.map(\.startOffset).min() ?? 0
+            replicas.verifyRemoteRecords(of: key, from: start, completion: completion)
         }
     }
 

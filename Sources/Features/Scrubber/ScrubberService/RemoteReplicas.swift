@@ -1,5 +1,6 @@
 import MartletBrokerCore
 import MartletBytes
+import MartletController
 import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -7,7 +8,7 @@ import MartletLogStorage
 import MartletMetadata
 import MartletRuntime
 
-/// Sends CompareReplicas to other brokers.
+/// Asks other brokers about their replicas.
 struct RemoteReplicas {
     private static let timeout = Interval.seconds(10)
 
@@ -22,11 +23,10 @@ struct RemoteReplicas {
     }
 
     /// - Parameter completion: gets nil unless all brokers respond without an error.
-    func send(
-        _ request: CompareReplicasRequest, to brokers: [NodeID],
-        completion: @escaping ([CompareReplicasResponse]?) -> Void
-    ) {
-        let collector = ResultCollector<CompareReplicasResponse?>(count: brokers.count) { results in
+    func send<Request: KafkaRequest>(
+        _ request: Request, to brokers: [NodeID], completion: @escaping ([Request.Response]?) -> Void
+    ) where Request.Response: Outcome {
+        let collector = ResultCollector<Request.Response?>(count: brokers.count) { results in
             let responses = results.compactMap(\.self).filter { $0.errorCode == .none }
             completion(responses.count == brokers.count ? responses : nil)
         }

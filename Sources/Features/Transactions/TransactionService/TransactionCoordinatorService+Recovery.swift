@@ -17,7 +17,8 @@ extension TransactionCoordinatorService {
     ///
     /// - Parameter completion: gets the outcomes of the producers that they know, once those are stored.
     package func resolve(
-        _ transactions: [BackupRoundRequest.OpenTransaction], completion: @escaping (BackupRoundResponse) -> Void
+        _ transactions: [ResolveTransactionsRequest.OpenTransaction],
+        completion: @escaping (ResolveTransactionsResponse) -> Void
     ) {
         let producerIDs = Set(transactions.map(\.producerId))
         peers.callAll { service in
@@ -40,8 +41,8 @@ extension TransactionCoordinatorService {
     }
 
     private func resolve(
-        _ transactions: [BackupRoundRequest.OpenTransaction], foundBy searches: [ProducerSearch],
-        completion: @escaping (BackupRoundResponse) -> Void
+        _ transactions: [ResolveTransactionsRequest.OpenTransaction], foundBy searches: [ProducerSearch],
+        completion: @escaping (ResolveTransactionsResponse) -> Void
     ) {
         var commands: [(producerID: Int64, command: TransactionCommand)] = []
         for open in transactions {
@@ -51,7 +52,7 @@ extension TransactionCoordinatorService {
             commands.append((producer.id, TransactionCommand(id, .resolve(partition, producer))))
         }
         let errors = ResultCollector<ErrorCode>(count: commands.count) { errors in
-            var response = BackupRoundResponse()
+            var response = ResolveTransactionsResponse()
             response.searchedCoordinators = searches.flatMap(\.coordinators).sorted()
             for (sent, error) in zip(commands, errors) {
                 switch error {

@@ -59,7 +59,7 @@ public struct PartitionRecovery {
 
     /// Moves all local records into `.cut` files. The log then goes on where its tier ends.
     public func restartAtEndOfTier(completion: @escaping (Bool) -> Void) {
-        removeRecords(to: .endOfTier, keepsRecords: log.logEndOffset > log.localStartOffset, completion: completion)
+        removeRecords(to: .endOfTier, keepsRecords: true, completion: completion)
     }
 
     /// A log that reaches the pointer's end differs from the bucket only according to its leader epochs. They come from a
@@ -93,12 +93,12 @@ public struct PartitionRecovery {
     ) {
         guard isActive, !hosted.status.isTruncatingForRecovery else { return completion(false) }
         hosted.status.isTruncatingForRecovery = true
-        let truncation = PartitionTruncation(hosted, target, resources) { isTruncated in
+        let truncation = PartitionTruncation(hosted, target, resources, removedRecords: keepsRecords ? .kept : .erased)
+        { isTruncated in
             hosted.status.isTruncatingForRecovery = false
             completion(isTruncated)
             if isActive { resources.host.assignRole(hosted) }
         }
-        truncation.keepsRecords = keepsRecords
         truncation.begin()
     }
 

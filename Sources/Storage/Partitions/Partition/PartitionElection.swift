@@ -46,11 +46,13 @@ public struct PartitionElection {
         hosted.status.isDroppingDamagedEnd = true
         // A truncation belongs to one leader epoch, and the replica is about to get the new one.
         resources.loop.perform {
-            hosted.follower.truncate(to: damaged.lowerBound) { isTruncated in
+            let truncation = PartitionTruncation(hosted, .end(damaged.lowerBound), resources, removedRecords: .kept) {
+                isTruncated in
                 guard isTruncated else { return }
                 hosted.status.isDroppingDamagedEnd = false
                 resources.host.assignRole(hosted)
             }
+            truncation.begin()
         }
     }
 }

@@ -171,10 +171,6 @@ public struct PartitionFollower {
     /// and while the bucket lacks records of this disk.
     public func restartAtEndOfTier(completion: @escaping (Bool) -> Void) {
         guard let tier = log.tier, tier.offsets.upperBound > log.logEndOffset else { return completion(false) }
-        // The truncation belongs to the present leader epoch, which may end during the verification.
-        let truncation = PartitionTruncation(hosted, .endOfTier, resources, completion)
-        hosted.tierVerification.verifyWholeDisk { isIntact in
-            if isIntact { truncation.begin() } else { completion(false) }
-        }
+        PartitionTruncation(hosted, .endOfTier, resources, completion).begin()
     }
 }

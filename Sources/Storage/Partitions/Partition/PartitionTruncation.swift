@@ -24,6 +24,15 @@ final class PartitionTruncation {
         case repaired(LogRepair)
     }
 
+    /// Whether the records that a truncation removes stay in `.cut` files.
+    enum RemovedRecords {
+        case kept
+        /// They stay if one of them may be committed.
+        case keptIfCommitted
+        /// The caller has verified another copy.
+        case erased
+    }
+
     private static let restInterval = Interval.milliseconds(1)
     private static let retryInterval = Interval.seconds(1)
 
@@ -35,13 +44,13 @@ final class PartitionTruncation {
     private let completion: (Bool) -> Void
     /// The end of the tier, once its summary has been downloaded.
     private var tierEnd: (offset: Int64, summary: LogSummary)?
-    /// Whether the removed records stay in `.cut` files even if they are not known to be committed.
-    var keepsRecords = false
+    private let removedRecords: RemovedRecords
 
     init(
         _ hosted: HostedPartition, _ target: Target, _ resources: PartitionResources,
-        _ completion: @escaping (Bool) -> Void
+        removedRecords: RemovedRecords = .keptIfCommitted, _ completion: @escaping (Bool) -> Void
     ) {
+        self.removedRecords = removedRecords
         self.hosted = hosted
         self.target = target
         self.resources = resources
@@ -109,20 +118,30 @@ final class PartitionTruncation {
     private func truncate(at cut: LogCut) {
         let kept = offsetsToKeep(removingFrom: cut.end)
         var truncation = log.beginTruncation(at: cut, now: resources.loop.wallTime)
-        truncation.keepsCutRecords = kept != nil || hosted.status.isDroppingDamagedEnd
+        truncation.keepsCutRecords = kept != nil
         if let kept { report(kept) }
         prepare(truncation)
     }
 
-    /// The offsets from `offset` on that may be committed; nil if there are none. A follower's high watermark lags, so after a
-    /// doubtful election all of them may be.
+    /// The offsets because of which the removed records stay in `.cut` files; nil if they are erased.
+    ///
+    /// - Parameter offset: the first removed one that is neither deleted nor said to be in the bucket.
     private func offsetsToKeep(removingFrom offset: Int64) -> Range<Int64>? {
         let first = max(offset, log.localStartOffset)
-        let end = hosted.election.isDoubted ? log.logEndOffset : hosted.replica.highWatermark
-        return first < end && !hosted.status.isBeingEmptied ? first..<end : nil
+        switch removedRecords {
+        case .erased:
+            return nil
+        case .kept:
+            return log.localStartOffset < log.logEndOffset ? log.localStartOffset..<log.logEndOffset : nil
+        case .keptIfCommitted:
+            // A follower's high watermark lags, so after a doubtful election all its records may be committed.
+            let end = hosted.election.isDoubted ? log.logEndOffset : hosted.replica.highWatermark
+            return first < end && !hosted.status.isBeingEmptied ? first..<end : nil
+        }
     }
 
     private func report(_ kept: Range<Int64>) {
+        guard removedRecords == .keptIfCommitted else { return }
         let metadata: LogMetadata = [
             "directory": "\(log.directory)", "first": .init(kept.lowerBound), "end": .init(kept.upperBound),
         ]
@@ -145,6 +164,13 @@ final class PartitionTruncation {
         if let tierEnd { return restart(at: tierEnd.offset, after: tierEnd.summary) }
         // A deposed leader may ask for the same truncation again and again. The failure makes the follower back off.
         guard !hosted.tiering.isEmptyAtEndOfTier else { return completion(false) }
+        guard removedRecords != .kept else { return downloadSummary() }
+        hosted.tierVerification.verifyWholeDisk { [self] isIntact in
+            if isIntact { downloadSummary() } else { completion(false) }
+        }
+    }
+
+    private func downloadSummary() {
         hosted.tiering.downloadSummary { [self] downloaded in
             guard let downloaded else { return completion(false) }
             tierEnd = downloaded
@@ -164,9 +190,7 @@ final class PartitionTruncation {
 
     // MARK: The disk
 
-    private func prepare(_ planned: LogTruncation) {
-        var truncation = planned
-        if keepsRecords { truncation.keepsCutRecords = true }
+    private func prepare(_ truncation: LogTruncation) {
         // The broker may become the leader before the files are cut.
         if dropsRecords { hosted.replica.logWasCut() }
         hosted.tail.clear()

@@ -114,6 +114,13 @@ public struct PartitionTiering {
 
     // MARK: Reading
 
+    /// Verifies the records from `offset` on that this replica has only in the bucket. Damage is reported for repair.
+    public func verifyRemoteRecords(from offset: Int64, completion: @escaping (_ isIntact: Bool) -> Void) {
+        let start = max(offset, log.logStartOffset)
+        guard start < log.localStartOffset else { return completion(true) }
+        hosted.tierVerification.verify(start..<log.localStartOffset, completion: completion)
+    }
+
     func block(at offset: Int64) -> BlockRead {
         guard let remoteLogs = resources.remoteLogs else { return .failed(.kafkaStorageError) }
         // The disk has lost segments that the bucket did not have yet. They must not be skipped.

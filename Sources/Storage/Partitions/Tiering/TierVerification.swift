@@ -65,14 +65,14 @@ struct TierVerification {
         }
     }
 
-    /// Verifies the bucket's copy of all committed records of the disk.
+    /// Verifies the bucket's copy of all offsets of the disk. The high watermark is no limit, because it lags after a restart.
     func verifyWholeDisk(completion: @escaping (_ isIntact: Bool) -> Void) {
-        let end = hosted.replica.highWatermark
+        let end = log.logEndOffset
         guard log.localStartOffset < end else { return completion(true) }
         verify(log.localStartOffset..<end, completion: completion)
     }
 
-    private func verify(_ offsets: Range<Int64>, completion: @escaping (_ isIntact: Bool) -> Void) {
+    func verify(_ offsets: Range<Int64>, completion: @escaping (_ isIntact: Bool) -> Void) {
         if PlantedBug.segmentLeavesDiskUnverified.isOn { return completion(true) }
         guard let remoteLogs = resources.remoteLogs else { return completion(false) }
         remoteLogs.verify(offsets, of: hosted, pointer: resources.image.remote[hosted.key], completion: completion)

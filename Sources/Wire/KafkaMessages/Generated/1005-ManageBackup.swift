@@ -13,29 +13,54 @@ public struct ManageBackupRequest: KafkaRequest {
 
     public var action: Int8 = 0
     public var isForced: Bool = false
+    public var topics: [String] = []
+    public var readsRecords: Bool = false
 
     public init() {}
 
     public init(
         action: Int8 = 0,
         isForced: Bool = false,
+        topics: [String] = [],
+        readsRecords: Bool = false,
     ) {
         self.action = action
         self.isForced = isForced
+        self.topics = topics
+        self.readsRecords = readsRecords
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         action = try cursor.int8()
         isForced = try cursor.bool()
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 0: topics = try field.array(compact: true)
+            case 1: readsRecords = try field.bool()
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         writer.write(action)
         writer.write(isForced)
-        writer.writeUnsignedVarint(0)
+        let hasTopics = !topics.isEmpty
+        let hasReadsRecords = readsRecords
+        writer.writeTagCount(hasTopics, hasReadsRecords)
+        if hasTopics {
+            let start = writer.beginTaggedField(0)
+            try writer.writeArray(topics, compact: true)
+            writer.insertSize(at: start)
+        }
+        if hasReadsRecords {
+            let start = writer.beginTaggedField(1)
+            writer.write(readsRecords)
+            writer.insertSize(at: start)
+        }
     }
 }
 

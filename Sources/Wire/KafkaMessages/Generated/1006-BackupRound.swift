@@ -12,37 +12,25 @@ public struct BackupRoundRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var step: Int8 = 0
-    public var brokers: [Int32] = []
-    public var freezeDelayMs: Int32 = 0
-    public var openTransactions: [OpenTransaction] = []
     public var store: Int64 = 0
     public var round: Int64 = 0
     public var timeLimitMs: Int32 = 0
     public var damagedObjects: [ObjectToRepair] = []
-    public var read: WantedRecords = WantedRecords()
 
     public init() {}
 
     public init(
         step: Int8 = 0,
-        brokers: [Int32] = [],
-        freezeDelayMs: Int32 = 0,
-        openTransactions: [OpenTransaction] = [],
         store: Int64 = 0,
         round: Int64 = 0,
         timeLimitMs: Int32 = 0,
         damagedObjects: [ObjectToRepair] = [],
-        read: WantedRecords = WantedRecords(),
     ) {
         self.step = step
-        self.brokers = brokers
-        self.freezeDelayMs = freezeDelayMs
-        self.openTransactions = openTransactions
         self.store = store
         self.round = round
         self.timeLimitMs = timeLimitMs
         self.damagedObjects = damagedObjects
-        self.read = read
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -53,11 +41,7 @@ public struct BackupRoundRequest: KafkaRequest {
         timeLimitMs = try cursor.int32()
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
-            case 0: brokers = try field.array(compact: true)
-            case 1: freezeDelayMs = try field.int32()
-            case 2: openTransactions = try field.array(compact: true, version: version)
-            case 10: damagedObjects = try field.array(compact: true, version: version)
-            case 11: read = try WantedRecords(from: &field, version: version)
+            case 0: damagedObjects = try field.array(compact: true, version: version)
             default: return false
             }
             return true
@@ -70,76 +54,13 @@ public struct BackupRoundRequest: KafkaRequest {
         writer.write(store)
         writer.write(round)
         writer.write(timeLimitMs)
-        let hasBrokers = !brokers.isEmpty
-        let hasFreezeDelayMs = freezeDelayMs != 0
-        let hasOpenTransactions = !openTransactions.isEmpty
         let hasDamagedObjects = !damagedObjects.isEmpty
-        let hasRead = !read.isDefault
-        writer.writeTagCount(hasBrokers, hasFreezeDelayMs, hasOpenTransactions, hasDamagedObjects, hasRead)
-        if hasBrokers {
-            let start = writer.beginTaggedField(0)
-            try writer.writeArray(brokers, compact: true)
-            writer.insertSize(at: start)
-        }
-        if hasFreezeDelayMs {
-            let start = writer.beginTaggedField(1)
-            writer.write(freezeDelayMs)
-            writer.insertSize(at: start)
-        }
-        if hasOpenTransactions {
-            let start = writer.beginTaggedField(2)
-            try writer.writeArray(openTransactions, compact: true, version: version)
-            writer.insertSize(at: start)
-        }
+        writer.writeTagCount(hasDamagedObjects)
         if hasDamagedObjects {
-            let start = writer.beginTaggedField(10)
+            let start = writer.beginTaggedField(0)
             try writer.writeArray(damagedObjects, compact: true, version: version)
             writer.insertSize(at: start)
         }
-        if hasRead {
-            let start = writer.beginTaggedField(11)
-            try read.encode(into: &writer, version: version)
-            writer.insertSize(at: start)
-        }
-    }
-
-    public struct OpenTransaction: KafkaStructure {
-        public var topic: String = ""
-        public var partition: Int32 = 0
-        public var producerId: Int64 = 0
-        public var producerEpoch: Int16 = 0
-
-        public init() {}
-
-        public init(
-            topic: String = "",
-            partition: Int32 = 0,
-            producerId: Int64 = 0,
-            producerEpoch: Int16 = 0,
-        ) {
-            self.topic = topic
-            self.partition = partition
-            self.producerId = producerId
-            self.producerEpoch = producerEpoch
-        }
-
-        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
-            topic = try cursor.string(compact: true)
-            partition = try cursor.int32()
-            producerId = try cursor.int64()
-            producerEpoch = try cursor.int16()
-            try cursor.skipTaggedFields()
-        }
-
-        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
-            try writer.write(topic, compact: true)
-            writer.write(partition)
-            writer.write(producerId)
-            writer.write(producerEpoch)
-            writer.writeUnsignedVarint(0)
-        }
-
-        public static func minimumSize(version: Int16) -> Int { 16 }
     }
 
     public struct ObjectToRepair: KafkaStructure {
@@ -185,46 +106,6 @@ public struct BackupRoundRequest: KafkaRequest {
 
         public static func minimumSize(version: Int16) -> Int { 45 }
     }
-
-    public struct WantedRecords: KafkaStructure {
-        public var topicId: UUID = .zero
-        public var partition: Int32 = 0
-        public var startOffset: Int64 = 0
-        public var endOffset: Int64 = 0
-
-        public init() {}
-
-        public init(
-            topicId: UUID = .zero,
-            partition: Int32 = 0,
-            startOffset: Int64 = 0,
-            endOffset: Int64 = 0,
-        ) {
-            self.topicId = topicId
-            self.partition = partition
-            self.startOffset = startOffset
-            self.endOffset = endOffset
-        }
-
-        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
-            topicId = try cursor.uuid()
-            partition = try cursor.int32()
-            startOffset = try cursor.int64()
-            endOffset = try cursor.int64()
-            try cursor.skipTaggedFields()
-        }
-
-        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
-            writer.write(topicId)
-            writer.write(partition)
-            writer.write(startOffset)
-            writer.write(endOffset)
-            writer.writeUnsignedVarint(0)
-        }
-
-        public static func minimumSize(version: Int16) -> Int { 37 }
-        var isDefault: Bool { !(!topicId.isZero) && !(partition != 0) && !(startOffset != 0) && !(endOffset != 0) }
-    }
 }
 
 /// BackupRound response (key 1006), versions 0 to 0, flexible from 0.
@@ -235,13 +116,9 @@ public struct BackupRoundResponse: KafkaResponse {
     public var errorCode: ErrorCode = .none
     public var errorMessage: String? = nil
     public var oldestRewriteRound: Int64 = -1
-    public var committedProducers: [Int64] = []
-    public var abortedProducers: [Int64] = []
-    public var searchedCoordinators: [Int32] = []
     public var cuts: [ReportedCut] = []
     public var retentionDefaults: [RetentionDefault] = []
     public var damage: [ReportedDamage] = []
-    public var read: FoundRecords = FoundRecords()
 
     public init() {}
 
@@ -249,24 +126,16 @@ public struct BackupRoundResponse: KafkaResponse {
         errorCode: ErrorCode = .none,
         errorMessage: String? = nil,
         oldestRewriteRound: Int64 = -1,
-        committedProducers: [Int64] = [],
-        abortedProducers: [Int64] = [],
-        searchedCoordinators: [Int32] = [],
         cuts: [ReportedCut] = [],
         retentionDefaults: [RetentionDefault] = [],
         damage: [ReportedDamage] = [],
-        read: FoundRecords = FoundRecords(),
     ) {
         self.errorCode = errorCode
         self.errorMessage = errorMessage
         self.oldestRewriteRound = oldestRewriteRound
-        self.committedProducers = committedProducers
-        self.abortedProducers = abortedProducers
-        self.searchedCoordinators = searchedCoordinators
         self.cuts = cuts
         self.retentionDefaults = retentionDefaults
         self.damage = damage
-        self.read = read
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -278,11 +147,7 @@ public struct BackupRoundResponse: KafkaResponse {
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 0: retentionDefaults = try field.array(compact: true, version: version)
-            case 1: committedProducers = try field.array(compact: true)
-            case 2: abortedProducers = try field.array(compact: true)
-            case 3: searchedCoordinators = try field.array(compact: true)
-            case 10: damage = try field.array(compact: true, version: version)
-            case 11: read = try FoundRecords(from: &field, version: version)
+            case 1: damage = try field.array(compact: true, version: version)
             default: return false
             }
             return true
@@ -296,40 +161,16 @@ public struct BackupRoundResponse: KafkaResponse {
         writer.write(oldestRewriteRound)
         try writer.writeArray(cuts, compact: true, version: version)
         let hasRetentionDefaults = !retentionDefaults.isEmpty
-        let hasCommittedProducers = !committedProducers.isEmpty
-        let hasAbortedProducers = !abortedProducers.isEmpty
-        let hasSearchedCoordinators = !searchedCoordinators.isEmpty
         let hasDamage = !damage.isEmpty
-        let hasRead = !read.isDefault
-        writer.writeTagCount(hasRetentionDefaults, hasCommittedProducers, hasAbortedProducers, hasSearchedCoordinators, hasDamage, hasRead)
+        writer.writeTagCount(hasRetentionDefaults, hasDamage)
         if hasRetentionDefaults {
             let start = writer.beginTaggedField(0)
             try writer.writeArray(retentionDefaults, compact: true, version: version)
             writer.insertSize(at: start)
         }
-        if hasCommittedProducers {
-            let start = writer.beginTaggedField(1)
-            try writer.writeArray(committedProducers, compact: true)
-            writer.insertSize(at: start)
-        }
-        if hasAbortedProducers {
-            let start = writer.beginTaggedField(2)
-            try writer.writeArray(abortedProducers, compact: true)
-            writer.insertSize(at: start)
-        }
-        if hasSearchedCoordinators {
-            let start = writer.beginTaggedField(3)
-            try writer.writeArray(searchedCoordinators, compact: true)
-            writer.insertSize(at: start)
-        }
         if hasDamage {
-            let start = writer.beginTaggedField(10)
+            let start = writer.beginTaggedField(1)
             try writer.writeArray(damage, compact: true, version: version)
-            writer.insertSize(at: start)
-        }
-        if hasRead {
-            let start = writer.beginTaggedField(11)
-            try read.encode(into: &writer, version: version)
             writer.insertSize(at: start)
         }
     }
@@ -468,45 +309,5 @@ public struct BackupRoundResponse: KafkaResponse {
         }
 
         public static func minimumSize(version: Int16) -> Int { 62 }
-    }
-
-    public struct FoundRecords: KafkaStructure {
-        public var startOffset: Int64 = 0
-        public var batches: [UInt8] = []
-        public var abortedTransactions: [UInt8] = []
-        public var remoteEndOffset: Int64 = -1
-
-        public init() {}
-
-        public init(
-            startOffset: Int64 = 0,
-            batches: [UInt8] = [],
-            abortedTransactions: [UInt8] = [],
-            remoteEndOffset: Int64 = -1,
-        ) {
-            self.startOffset = startOffset
-            self.batches = batches
-            self.abortedTransactions = abortedTransactions
-            self.remoteEndOffset = remoteEndOffset
-        }
-
-        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
-            startOffset = try cursor.int64()
-            batches = try cursor.bytes(compact: true)
-            abortedTransactions = try cursor.bytes(compact: true)
-            remoteEndOffset = try cursor.int64()
-            try cursor.skipTaggedFields()
-        }
-
-        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
-            writer.write(startOffset)
-            try writer.write(batches, compact: true)
-            try writer.write(abortedTransactions, compact: true)
-            writer.write(remoteEndOffset)
-            writer.writeUnsignedVarint(0)
-        }
-
-        public static func minimumSize(version: Int16) -> Int { 19 }
-        var isDefault: Bool { !(startOffset != 0) && !(!batches.isEmpty) && !(!abortedTransactions.isEmpty) && !(remoteEndOffset != -1) }
     }
 }

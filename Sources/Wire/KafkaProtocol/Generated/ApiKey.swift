@@ -108,6 +108,9 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case describeElections = 1011
     case manageScrubber = 1012
     case compareReplicas = 1013
+    case readReplica = 1014
+    case resolveTransactions = 1015
+    case jointFreeze = 1016
 }
 
 extension ApiVersionTable {
@@ -217,5 +220,8 @@ extension ApiVersionTable {
         Row(.describeElections, "DescribeElections", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.manageScrubber, "ManageScrubber", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.compareReplicas, "CompareReplicas", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.readReplica, "ReadReplica", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.resolveTransactions, "ResolveTransactions", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.jointFreeze, "JointFreeze", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

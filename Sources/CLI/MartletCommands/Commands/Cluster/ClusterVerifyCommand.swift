@@ -8,8 +8,9 @@ struct ClusterVerifyCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "verify", abstract: "Read all replicas now, and repair what is damaged",
             discussion: """
-                Every broker reads its replicas from its disks, and compares them with the other replicas. The command waits \
-                for the repairs. It ends with status 1 if damage remains, or if a broker or a replica could not be checked. \
+                Every broker reads its replicas from its disks, and compares them with the other replicas. The cluster then \
+                looks for missing objects in its bucket, if it has one. The command waits for the repairs. It ends with \
+                status 1 if damage remains, or if a broker, a replica or the bucket could not be checked. \
                 If it is interrupted, the brokers stop within half a minute.
                 """,
             examples: [
@@ -22,6 +23,8 @@ struct ClusterVerifyCommand: ParsableCommand {
     var topics: [String]
     @Option(valueName: "RATE", help: "Bytes per second that each broker reads at most, such as 500K or 50M.")
     var rate: ByteRateArgument?
+    @Flag(help: "Also download the bucket's records, to find and repair corrupt ones.")
+    var readBucket = false
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -29,7 +32,8 @@ struct ClusterVerifyCommand: ParsableCommand {
         try ClusterSession.run(connection) { session in
             let progress = ProgressLine(session: session, verb: "read")
             let verification = ClusterVerification(
-                client: session.client, topics: topics, bytesPerSecond: rate?.bytesPerSecond, id: .random(),
+                client: session.client, topics: topics, bytesPerSecond: rate?.bytesPerSecond, readsBucket: readBucket,
+                id: .random(),
                 onProgress: { progress.show($0.progressText) })
             session.call(verification.start) { report in
                 progress.clear()

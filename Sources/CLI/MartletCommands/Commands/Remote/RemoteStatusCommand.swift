@@ -84,16 +84,7 @@ extension ManageBackupResponse {
             "completePointAgeMs": completePointAgeMs < 0 ? .null : .integer(completePointAgeMs),
             "size": .integer(size), "intervalMs": .integer(intervalMs), "windowMs": .integer(windowMs),
             "recoveringPartitions": .integer(recoveringPartitions), "recoveringSize": .integer(recoveringSize),
-            "problems": .array(problems.map(JSON.string)), "damage": .array(damage.map(\.statusJSON)),
-        ])
-    }
-}
-
-extension ManageBackupResponse.BucketDamage {
-    fileprivate var statusJSON: JSON {
-        JSON(members: [
-            "topic": .string(topic), "partition": .integer(partition), "startOffset": .integer(startOffset),
-            "endOffset": .integer(endOffset), "object": .string(object), "state": .string("\(kind)"),
+            "problems": .array(problems.map(JSON.string)), "damage": .array(damage.map(\.json)),
         ])
     }
 }

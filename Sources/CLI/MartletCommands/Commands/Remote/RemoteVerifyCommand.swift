@@ -48,6 +48,7 @@ struct RemoteVerifyCommand: ParsableCommand {
             lines.append(read ? "checked \(checked): all records are intact" : "checked \(checked): nothing is missing")
         } else {
             lines.append("checked \(checked): the backup is damaged")
+            lines.append("a running cluster repairs its newest backup with 'martlet cluster verify --read-bucket'")
         }
         if !report.orphans.isEmpty {
             let size = byteCountText(Int64(report.orphans.reduce(0) { $0 &+ $1.size }))

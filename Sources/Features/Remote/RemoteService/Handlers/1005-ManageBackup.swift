@@ -37,7 +37,7 @@ enum ManageBackupHandler {
         case .describe: describe(context.shard, service: service, respond: context.respondLater())
         case .checkpoint: checkpoint(context, service: service)
         case .claim: claim(context, service: service)
-        case .verify: verify(context, service: service)
+        case .verify: verify(request, context: context, service: service)
         case .enable: change(context, service: service) { $0.enableBackup() }
         case .skipDamage: change(context, service: service) { $0.skipDamageInRecoveries() }
         case .disable: change(context, service: service) { $0.disableBackup(isForced: request.isForced) }
@@ -46,7 +46,7 @@ enum ManageBackupHandler {
 
     private static func checkpoint(_ context: RequestContext, service: RemoteStorageService) {
         respond(to: context, service: service) { worker, reply in
-            worker.checkpoint(completion: reply)
+            worker.requestedRounds.checkpoint(completion: reply)
         } makeResponse: { [shard = context.shard] (outcome: RoundOutcome) in
             var response = status(shard, service: service, problems: outcome.problems)
             response.point = outcome.point.description
@@ -55,12 +55,15 @@ enum ManageBackupHandler {
         }
     }
 
-    private static func verify(_ context: RequestContext, service: RemoteStorageService) {
+    private static func verify(_ request: ManageBackupRequest, context: RequestContext, service: RemoteStorageService) {
+        let names = Set(request.topics)
+        let topics = context.view.image.topics.all.filter { names.isEmpty || names.contains($0.name) }
+        let partitions = Set(topics.flatMap(\.partitionKeys))
         respond(to: context, service: service) { worker, reply in
-            worker.verify(completion: reply)
+            worker.requestedRounds.repair(reading: request.readsRecords ? partitions : [], completion: reply)
         } makeResponse: { [shard = context.shard] (damage: [ObjectDamage]) in
             var response = status(shard, service: service, problems: [])
-            response.damage = ranges(of: damage, in: shard.view.image)
+            response.damage = ranges(of: damage.filter { partitions.contains($0.id.partition) }, in: shard.view.image)
             return response
         }
     }

@@ -5,7 +5,6 @@ import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
-import MartletPartitions
 import MartletRemoteStorage
 import MartletRuntime
 
@@ -16,10 +15,6 @@ enum BackupRoundHandler {
             return context.respond(BackupRoundResponse(denial))
         }
         let request = try context.decode(BackupRoundRequest.self)
-        if request.step == ReplicaReads.step { return read(request.read, context: context, service: service) }
-        if let step = PeerStep(rawValue: request.step) {
-            return service.serve(step, of: request, respond: context.respondLater())
-        }
         guard let step = RoundStep(rawValue: request.step), request.round > 0 else {
             return context.respond(BackupRoundResponse(ControllerError(.invalidRequest, "it does not know that step")))
         }
@@ -41,27 +36,6 @@ enum BackupRoundHandler {
                 BackupRoundResponse.RetentionDefault(name: name, value: text)
             }
             respond(response)
-        }
-    }
-
-    private static func read(
-        _ wanted: BackupRoundRequest.WantedRecords, context: RequestContext, service: RemoteStorageService
-    ) {
-        let key = TopicIDPartition(topicID: wanted.topicId, partition: wanted.partition)
-        guard service.view.image.topics[key] != nil, wanted.startOffset >= 0, wanted.startOffset <= wanted.endOffset
-        else {
-            return context.respond(
-                BackupRoundResponse(ControllerError(.invalidRequest, "it does not know these records")))
-        }
-        let offsets = wanted.startOffset..<wanted.endOffset
-        let respond: (BackupRoundResponse) -> Void = context.respondLater()
-        service.peers.call(service.view.context.partitions.owner(of: key.topicID, key.partition)) { owner, reply in
-            owner.readDisk(of: key, offsets: offsets, completion: reply)
-        } completion: { (result: Result<ReplicaRecords, RemoteError>) in
-            switch result {
-            case .success(let records): respond(BackupRoundResponse(read: .init(records)))
-            case .failure(let error): respond(BackupRoundResponse(ControllerError(.kafkaStorageError, "\(error)")))
-            }
         }
     }
 }

@@ -30,10 +30,6 @@ public final class Bucket {
         store.put(bytes, at: key) { completion($0.mapError { .request(key, $0) }) }
     }
 
-    func put(_ bytes: [UInt8], as object: RemoteObjectID, completion: @escaping RemoteCompletion<Void>) {
-        uploadLimit.admit(bytes: bytes.count) { [self] in put(bytes, at: object.key, completion: completion) }
-    }
-
     func get(_ key: ObjectKey, range: Range<Int>? = nil, completion: @escaping RemoteCompletion<[UInt8]>) {
         store.get(key, range: range) { result in
             switch result {
@@ -81,7 +77,7 @@ public final class Bucket {
     }
 
     func delete(_ keys: [ObjectKey], completion: @escaping RemoteCompletion<Void>) {
-        keys.flatMap(\.withDuplicate).forEach(
+        keys.forEach(
             limit: Self.parallelRequests,
             { [store] key, done in store.delete(key) { done($0.mapError { .request(key, $0) }) } },
             completion: completion)
@@ -125,8 +121,9 @@ public final class Bucket {
         }
     }
 
-    func write(_ identity: StoreIdentity, completion: @escaping RemoteCompletion<Void>) {
-        putTwice(identity.encoded, at: BucketLayout.identity(of: identity.id), completion: completion)
+    func write(_ identity: StoreIdentity, level: FormatLevel, completion: @escaping RemoteCompletion<Void>) {
+        putWithDuplicate(
+            identity.encoded, at: BucketLayout.identity(of: identity.id), level: level, completion: completion)
     }
 
     // MARK: Points and pins
@@ -150,17 +147,10 @@ public final class Bucket {
 
     // MARK: Manifests
 
-    /// Reads a manifest or a page, from its second copy if the first one is damaged. Damage of both names the first one.
+    /// Reads a manifest or a page.
     func readManifest(at location: ObjectRange, completion: @escaping RemoteCompletion<Manifest>) {
-        let decode = orFail(completion) { (bytes: [UInt8]) in
-            completion(Manifest.decode(bytes, of: location.object.key))
-        }
-        get(location) { [self] first in
-            guard first.isDamage else { return decode(first) }
-            var copy = location
-            copy.object = location.object.secondCopy
-            get(copy) { second in decode(second.isDamage ? first : second) }
-        }
+        let key = location.object.key
+        getEither(key, part: location) { completion($0.flatMap { Manifest.decode($0, of: key) }) }
     }
 
     /// Reads the extents that a page has within its entry's offsets.

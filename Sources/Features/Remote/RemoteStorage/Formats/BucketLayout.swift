@@ -24,9 +24,6 @@ extension RemoteObjectID {
         ObjectKey("\(BucketLayout.data(of: store))/\(round)-\(random.fixedWidthHexadecimal)")
     }
 
-    /// The object with the same bytes, if this one has manifests or a page (`FormatLevel.hasManifestCopies`).
-    var secondCopy: RemoteObjectID { RemoteObjectID(store: store, round: round, random: ~random) }
-
     /// Returns nil for a key that Martlet has not written.
     init?(_ key: ObjectKey) {
         let segments = key.segments

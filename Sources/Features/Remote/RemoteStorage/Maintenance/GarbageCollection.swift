@@ -10,14 +10,15 @@ import MartletObjectStorage
 /// Each later pointer was made from one of that point, and from objects that the controller has checked against that fence
 /// or a higher one. So none can refer to such an object, and a collection may pause, crash or run twice. It writes nothing,
 /// and therefore works in a full store.
+///
+/// Damage does not stop it, because the repair may need the space. It only keeps more: the expired points of
+/// `OlderCopySearch`, and all that an unreadable manifest may refer to.
 public final class GarbageCollection {
     public struct Outcome: Sendable {
         public var deletedObjects = 0
         public var deletedBytes = 0
         /// Extents and manifests that are needed, and that the bucket lacks.
         public let damage: [Damage]
-        /// The partitions whose present pointers refer to them.
-        let damagedPartitions: [TopicIDPartition]
     }
 
     /// A collection with more references in memory scans no further point.
@@ -91,44 +92,32 @@ public final class GarbageCollection {
 
     private func compareWithBucket(fence: Int64?, completion: @escaping RemoteCompletion<Outcome>) {
         let listed = orFail(completion) { [self] (sizes: [RemoteObjectID: Int]) in
-            let damage = scan.damage(given: sizes)
-            let outcome = Outcome(damage: damage, damagedPartitions: presentPartitions(with: damage))
-            // What an unreadable manifest refers to is not known. And while the newest backup of a partition is damaged,
-            // the garbage may have the only other copy of its records.
-            guard let fence, scan.unreadable.isEmpty, outcome.damagedPartitions.isEmpty else {
-                return completion(.success(outcome))
-            }
+            let outcome = Outcome(damage: scan.damage(given: sizes))
+            guard let fence else { return completion(.success(outcome)) }
             let expired = orFail(completion) { [self] in
                 deleteGarbage(among: sizes, below: fence, addingTo: outcome, completion: completion)
             }
-            deleteExpiredPoints(completion: expired)
+            let searched = orFail(completion) { [self] (kept: [PointName]) in
+                deleteExpiredPoints(keeping: kept, completion: expired)
+            }
+            OlderCopySearch(for: outcome.damage, of: presentImage, needed: scan, sizes: sizes, bucket: bucket)
+                .run(among: expiredPoints, of: store.id, completion: searched)
         }
         scan.listObjects(including: store.id, completion: listed)
     }
 
-    /// Without those that have yet to recover. Their objects are in another store, or their leaders report the damage.
-    private func presentPartitions(with damage: [Damage]) -> [TopicIDPartition] {
-        let names = Set(damage.filter { $0.source == nil }.map(\.partition))
-        guard !names.isEmpty else { return [] }
-        let served = presentImage.remote.sortedPointers.filter { $0.pointer.recovery == nil }
-        return served.map(\.partition).filter { names.contains(presentImage.topics.name(of: $0)) }
-    }
-
     /// Deletes the expired points, and then scans the pins again. A restore places its pin, and then looks for its point in a
     /// listing. So either this scan has the pin, or the restore gives up.
-    private func deleteExpiredPoints(completion: @escaping RemoteCompletion<Void>) {
-        let scanned = orFail(completion) { [scan] in
-            if let damage = scan.unreadable.first { return completion(.failure(damage.error)) }
-            completion(.success(()))
-        }
+    private func deleteExpiredPoints(keeping kept: [PointName], completion: @escaping RemoteCompletion<Void>) {
         let listed = orFail(completion) { [self] (points: PointList) in
-            if let oldest = points.retained.first, oldest.round < floor {
+            if let oldest = points.retained.first(where: { !kept.contains($0) }), oldest.round < floor {
                 return completion(.failure(.other("the expired restore point \(oldest) is still listed")))
             }
-            scanPins(completion: scanned)
+            scanPins(completion: completion)
         }
         let deleted = orFail(completion) { [self] in bucket.listPoints(of: store.id, completion: listed) }
-        bucket.delete(expiredPoints.map { BucketLayout.point($0, of: store.id) }, completion: deleted)
+        let keys = expiredPoints.filter { !kept.contains($0) }.map { BucketLayout.point($0, of: store.id) }
+        bucket.deleteWithDuplicates(keys, completion: deleted)
     }
 
     private func deleteGarbage(
@@ -136,16 +125,21 @@ public final class GarbageCollection {
         completion: @escaping RemoteCompletion<Outcome>
     ) {
         let needed = scan.objects
+        // A manifest or a page refers only to objects of its own round and of earlier ones.
+        let unreadable = scan.unreadable.compactMap(\.error.damagedObject).filter { $0.store == store.id }
+        let lastUnknownRound = unreadable.map(\.round).max() ?? .min
         let garbage = sizes.filter { object, _ in
-            object.store == store.id && object.round < fence && !needed.contains(object)
+            object.store == store.id && object.round > lastUnknownRound && object.round < fence
+                && !needed.contains(object)
         }
         var outcome = outcome
         outcome.deletedObjects = garbage.count
         outcome.deletedBytes = garbage.values.reduce(0, &+)
-        var keys = garbage.keys.sorted { ($0.round, $0.random) < ($1.round, $1.random) }.map(\.key)
+        let objects = garbage.keys.sorted { ($0.round, $0.random) < ($1.round, $1.random) }
+        var keys = objects.map(\.key) + objects.filter(scan.duplicated.contains).map(\.key.duplicate)
         // The pin also protects what stores that were restored from this one have borrowed through it.
-        if let lender = store.lender, needed.allSatisfy({ $0.store == store.id }) {
-            keys.append(BucketLayout.pin(of: store.id, in: lender))
+        if let lender = store.lender, unreadable.isEmpty, needed.allSatisfy({ $0.store == store.id }) {
+            keys += BucketLayout.pin(of: store.id, in: lender).copies(at: .newest)
         }
         bucket.delete(keys) { completion($0.map { outcome }) }
     }

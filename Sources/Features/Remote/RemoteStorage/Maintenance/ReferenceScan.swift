@@ -1,3 +1,4 @@
+import MartletBytes
 import MartletMetadata
 import MartletObjectStorage
 
@@ -15,7 +16,8 @@ public struct Damage: Sendable, CustomStringConvertible {
     }
 }
 
-/// Finds all objects to which some images refer, by reading their manifests and pages.
+/// Finds all objects to which some images refer, by reading their manifests and pages, and finds the damaged
+/// ones among them. Collections, repairs, checkpoints, restores and `martlet remote verify` all use it.
 final class ReferenceScan {
     /// What a part of an object has.
     struct Reference {
@@ -30,7 +32,7 @@ final class ReferenceScan {
         }
     }
 
-    /// Each of these may have a whole pack in memory.
+    /// Each of these may have a whole pack or extent in memory.
     private static let parallelObjects = 8
     /// For the manifests of one pack, and for the pages of one manifest.
     private static let parallelManifests = 4
@@ -43,14 +45,17 @@ final class ReferenceScan {
     private var pageOffsets: [ObjectRange: Range<Int64>] = [:]
     /// That of the image which is being added.
     private var source: ObjectKey?
+    /// The objects whose duplicates `listObjects` has seen.
+    private(set) var duplicated: Set<RemoteObjectID> = []
+    private let partitions: Set<TopicIDPartition>?
 
-    init(bucket: Bucket) { self.bucket = bucket }
-
-    /// With the second copies of manifests and pages, whether these exist or not.
-    var objects: Set<RemoteObjectID> {
-        let copies = references.lazy.filter { !$0.value.isExtent }.map(\.key.object.secondCopy)
-        return Set(references.keys.map(\.object)).union(copies)
+    /// - Parameter partitions: the only ones that are scanned; nil for all.
+    init(bucket: Bucket, partitions: Set<TopicIDPartition>? = nil) {
+        self.bucket = bucket
+        self.partitions = partitions
     }
+
+    var objects: Set<RemoteObjectID> { Set(references.keys.map(\.object)) }
 
     /// Adds what the pointers of an image refer to. It fails only if a request does. One call may run at a time.
     ///
@@ -59,7 +64,7 @@ final class ReferenceScan {
         self.source = source
         var packs: [RemoteObjectID: [ObjectRange]] = [:]
         var order: [RemoteObjectID] = []
-        for change in image.remote.sortedPointers {
+        for change in image.remote.sortedPointers where partitions?.contains(change.partition) ?? true {
             guard let location = change.pointer.manifest, references[location] == nil else { continue }
             references[location] = Reference(
                 partition: image.topics.name(of: change.partition), offsets: change.pointer.offsets, isExtent: false,
@@ -78,7 +83,7 @@ final class ReferenceScan {
             let read = { [self] (location: ObjectRange, done: @escaping RemoteCompletion<Void>) in
                 let manifest = result.flatMap { Self.manifest(at: location, in: $0) }
                 guard manifest.isDamage else { return add(manifest, at: location, done: done) }
-                // This also tries the second copy.
+                // This also tries the duplicate.
                 bucket.readManifest(at: location) { [self] in add($0, at: location, done: done) }
             }
             locations.forEach(limit: Self.parallelManifests, read, completion: done)
@@ -138,14 +143,18 @@ final class ReferenceScan {
 
     // MARK: Comparing with the bucket
 
-    /// Lists the objects of every store to which something refers, and of `own`, with their sizes.
+    /// Lists the objects of every store to which something refers, and of `own`, with their sizes. An object is also
+    /// listed if only its duplicate is left.
     func listObjects(including own: StoreID, completion: @escaping RemoteCompletion<[RemoteObjectID: Int]>) {
         var sizes: [RemoteObjectID: Int] = [:]
         let stores = Set(objects.map(\.store) + [own]).sorted { $0.rawValue < $1.rawValue }
-        let list = { [bucket] (store: StoreID, done: @escaping RemoteCompletion<Void>) in
-            let listed = orFail(done) { (objects: [ListedObject]) in
+        let list = { [self] (store: StoreID, done: @escaping RemoteCompletion<Void>) in
+            let listed = orFail(done) { [self] (objects: [ListedObject]) in
                 for object in objects {
-                    if let id = RemoteObjectID(object.key) { sizes[id] = object.size }
+                    let original = object.key.original
+                    guard let id = RemoteObjectID(original) else { continue }
+                    sizes[id] = object.size
+                    if original != object.key { duplicated.insert(id) }
                 }
                 done(.success(()))
             }
@@ -164,6 +173,33 @@ final class ReferenceScan {
             found.append(reference.damage(size == nil ? .missing(key) : .tooShort(key)))
         }
         return found.sortedByPlace
+    }
+
+    /// Downloads all extents. The result has those that do not fit their checksums, and the unreadable manifests.
+    func readRecords(completion: @escaping RemoteCompletion<[Damage]>) {
+        var found = unreadable
+        let read = { [bucket] (extent: (key: ObjectRange, value: Reference), done: @escaping RemoteCompletion<Void>) in
+            bucket.get(extent.key) { result in
+                guard case .failure(let error) = result, error.isDamage else { return done(result.map { _ in }) }
+                found.append(extent.value.damage(error))
+                done(.success(()))
+            }
+        }
+        references.filter(\.value.isExtent).forEach(limit: Self.parallelObjects, read) { result in
+            completion(result.map { found.sortedByPlace })
+        }
+    }
+
+    /// Adds an image, and then compares all references with a listing, or with the records themselves.
+    func findDamage(
+        in image: ClusterImage, store: StoreID, readsRecords: Bool = false,
+        completion: @escaping RemoteCompletion<[Damage]>
+    ) {
+        let scanned = orFail(completion) { [self] in
+            if readsRecords { return readRecords(completion: completion) }
+            listObjects(including: store) { [self] in completion($0.map(damage)) }
+        }
+        add(image, completion: scanned)
     }
 }
 

@@ -40,7 +40,7 @@ public struct StoreRemoval {
     private func deletePoints(_ points: PointList, completion: @escaping RemoteCompletion<Void>) {
         let keys = points.all.map { BucketLayout.point($0, of: identity.id) }
         let deleted = orFail(completion) { checkForPins(completion: completion) }
-        bucket.delete(keys, completion: deleted)
+        bucket.deleteWithDuplicates(keys, completion: deleted)
     }
 
     private func checkForPins(completion: @escaping RemoteCompletion<Void>) {
@@ -58,7 +58,8 @@ public struct StoreRemoval {
     /// It tries all stores, because an identity that is corrupt does not name the one from which it was restored.
     private func deletePin(completion: @escaping RemoteCompletion<Void>) {
         let listed = orFail(completion) { (stores: [StoreID]) in
-            bucket.delete(stores.map { BucketLayout.pin(of: identity.id, in: $0) }, completion: completion)
+            bucket.deleteWithDuplicates(
+                stores.map { BucketLayout.pin(of: identity.id, in: $0) }, completion: completion)
         }
         bucket.listStoreIDs(completion: listed)
     }
@@ -66,9 +67,11 @@ public struct StoreRemoval {
     /// The identity goes last, so that the store is listed for as long as anything is left of it.
     private func deleteData(completion: @escaping RemoteCompletion<Int>) {
         let listed = orFail(completion) { (objects: [ListedObject]) in
-            let data = objects.map(\.key).filter { RemoteObjectID($0) != nil }
+            let data = objects.map(\.key).filter { RemoteObjectID($0.original) != nil }
             let deleted = orFail(completion) {
-                bucket.delete([BucketLayout.identity(of: identity.id)]) { completion($0.map { data.count }) }
+                bucket.deleteWithDuplicates([BucketLayout.identity(of: identity.id)]) {
+                    completion($0.map { data.count })
+                }
             }
             bucket.delete(data, completion: orFail(completion) { deletePin(completion: deleted) })
         }

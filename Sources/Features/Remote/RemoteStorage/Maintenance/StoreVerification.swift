@@ -17,9 +17,6 @@ public final class StoreVerification {
         public var isIntact: Bool { damage.isEmpty && damagedPoints.isEmpty }
     }
 
-    /// Each of these has an extent in memory.
-    private static let parallelExtents = 8
-
     private let bucket: Bucket
     private let store: StoreID
     private let point: PointName?
@@ -86,28 +83,16 @@ public final class StoreVerification {
                 let orphans = sizes.filter { $0.key.store == store && !needed.contains($0.key) }
                 report.orphans = orphans.map { ($0.key, $0.value) }.sorted { $0.object.round < $1.object.round }
             }
-            report.damage = readsRecords ? scan.unreadable : scan.damage(given: sizes)
-            let extents = readsRecords ? scan.references.filter(\.value.isExtent) : [:]
-            extents.forEach(limit: Self.parallelExtents, readExtent, completion: completion)
+            report.damage = scan.damage(given: sizes)
+            guard readsRecords else { return completion(.success(())) }
+            scan.readRecords { [self] result in completion(result.map { report.damage = $0 }) }
         }
         scan.listObjects(including: store, completion: listed)
-    }
-
-    private func readExtent(
-        _ extent: (key: ObjectRange, value: ReferenceScan.Reference), done: @escaping RemoteCompletion<Void>
-    ) {
-        bucket.get(extent.key) { [self] result in
-            guard case .failure(let error) = result else { return done(.success(())) }
-            guard error.isDamage else { return done(.failure(error)) }
-            report.damage.append(extent.value.damage(error))
-            done(.success(()))
-        }
     }
 
     /// Points expire during the check, and garbage collection then deletes their objects. So if something is missing and
     /// the floor has risen, only the damage counts that a point above the new floor refers to.
     private func dropExpiredDamage(listedBefore before: PointList, completion: @escaping RemoteCompletion<Report>) {
-        report.damage = report.damage.sortedByPlace
         guard !report.isIntact else { return completion(.success(report)) }
         let listed = orFail(completion) { [self] (after: PointList) in
             // In a full store no point names the new floor, and the expired points are only gone.

@@ -8,7 +8,7 @@ public protocol RecoveringLog: AnyObject {
     /// Finds out which of these records the log has, each with all records before it.
     ///
     /// - Parameter ends: the offset after a record, and the record's leader epoch.
-    func compare(with ends: [RecordEnd], completion: @escaping RemoteCompletion<LogComparison>)
+    func compare(with ends: [RecordEnd], completion: @escaping RemoteCompletion<RecoveringLogState>)
     /// Moves the records from `offset` on into `.cut` files.
     func truncate(to offset: Int64, completion: @escaping RemoteCompletion<Void>)
     /// Removes all records. The log then begins at `offset`.
@@ -33,7 +33,8 @@ extension RecordEnd {
     init(of pointer: RemotePointer) { self.init(offset: pointer.offsets.upperBound, lastEpoch: pointer.lastEpoch) }
 }
 
-public struct LogComparison: Sendable {
+/// What a recovering log has, and how much of that the bucket has too.
+public struct RecoveringLogState: Sendable {
     /// The highest of the compared offsets up to which the log has the same records; nil if there is none.
     public let commonEnd: Int64?
     /// The offsets of the log. It counts as having the records that it has deleted.

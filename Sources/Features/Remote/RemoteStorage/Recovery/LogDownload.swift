@@ -52,9 +52,12 @@ final class LogDownload {
     }
 
     func run() {
-        let compared = orFail(end) { [self] (comparison: LogComparison) in
+        let compared = orFail(end) { [self] (comparison: RecoveringLogState) in
             // A log that has all records does not need the bucket, which may be away.
             let hasAllRecords = comparison.commonEnd != nil
+            if hasAllRecords, let salvage, !pointer.isTiered {
+                return salvage.resume(after: comparison, completion: end)
+            }
             if hasAllRecords { return end(with: .success(())) }
             if comparison.isTiered { return log.restartAtEndOfTier(completion: end) }
             let listed = orFail(end, then: findCommonEnd)
@@ -65,7 +68,7 @@ final class LogDownload {
     }
 
     private func findCommonEnd(with all: [ManifestEntry]) {
-        let compared = orFail(end) { [self] (comparison: LogComparison) in
+        let compared = orFail(end) { [self] (comparison: RecoveringLogState) in
             // Where either copy was compacted, the beginning of one could have a value whose tombstone the end of the
             // other no longer has.
             let mayContinue = !comparison.isCompacted && !all.contains(where: \.hasGaps)
@@ -113,11 +116,8 @@ final class LogDownload {
             }
             salvage.read(extent, completion: read)
         }
-        let described = orFail(end) { [self] (state: LogComparison) in
-            salvage.resume(after: state)
-            extents.forEach(limit: 1, append, completion: end)
-        }
-        log.compare(with: [], completion: described)
+        let resumed = orFail(end) { [self] in extents.forEach(limit: 1, append, completion: end) }
+        log.compare(with: [], completion: orFail(end) { salvage.resume(after: $0, completion: resumed) })
     }
 
     /// Begins the downloads that there is room for, and appends the next extent if it has arrived.

@@ -1,7 +1,8 @@
 import MartletBytes
 import MartletMetadata
+import MartletObjectStorage
 
-/// Compares what the present pointers refer to with the bucket's listing. It downloads manifests and pages, and no records.
+/// Finds the objects of the present pointers that need a repair.
 final class BucketComparison {
     /// Each of these has both copies of a pack in memory.
     private static let parallelObjects = 4
@@ -9,14 +10,17 @@ final class BucketComparison {
     private let image: ClusterImage
     private let bucket: Bucket
     private let scan: ReferenceScan
+    private let readsRecords: Bool
     /// By their names, which the scan reports.
     private var partitions: [String: TopicIDPartition] = [:]
     private var found: [DamagedObject] = []
 
-    init(of image: ClusterImage, bucket: Bucket) {
+    /// - Parameter read: the partitions whose records are downloaded. With nil, all are compared with a listing.
+    init(of image: ClusterImage, bucket: Bucket, reading read: Set<TopicIDPartition>?) {
+        readsRecords = read != nil
         self.image = image
         self.bucket = bucket
-        scan = ReferenceScan(bucket: bucket)
+        scan = ReferenceScan(bucket: bucket, partitions: read)
         for change in image.remote.sortedPointers {
             partitions[image.topics.name(of: change.partition)] = change.partition
         }
@@ -24,19 +28,18 @@ final class BucketComparison {
 
     func run(completion: @escaping RemoteCompletion<[DamagedObject]>) {
         guard let store = image.remote.store?.id else { return completion(.success([])) }
-        let listed = orFail(completion) { [self] (sizes: [RemoteObjectID: Int]) in
-            found = scan.damage(given: sizes).compactMap { damage in
+        let scanned = orFail(completion) { [self] (all: [Damage]) in
+            found = all.compactMap { damage in
                 partitions[damage.partition].flatMap { DamagedObject(partition: $0, error: damage.error) }
             }
             compareCopies(in: store) { [self] result in completion(result.map { found }) }
         }
-        scan.add(
-            image, completion: orFail(completion) { [scan] in scan.listObjects(including: store, completion: listed) })
+        scan.findDamage(in: image, store: store, readsRecords: readsRecords, completion: scanned)
     }
 
     /// Finds the manifests and pages that have only one good copy. Those of another store are about to be replaced anyway.
     private func compareCopies(in store: StoreID, completion: @escaping RemoteCompletion<Void>) {
-        guard image.formatLevel.hasManifestCopies else { return completion(.success(())) }
+        guard image.formatLevel.hasDuplicateObjects else { return completion(.success(())) }
         var users: [RemoteObjectID: [DamagedObject]] = [:]
         for (location, reference) in scan.references where !reference.isExtent && location.object.store == store {
             guard let partition = partitions[reference.partition] else { continue }
@@ -54,10 +57,10 @@ final class BucketComparison {
     }
 
     private func compareCopies(of object: RemoteObjectID, completion: @escaping RemoteCompletion<Bool>) {
-        let get = { [bucket] (copy: RemoteObjectID, done: @escaping RemoteCompletion<[UInt8]>) in
-            bucket.get(copy.key, completion: done)
+        let get = { [bucket] (copy: ObjectKey, done: @escaping RemoteCompletion<[UInt8]>) in
+            bucket.get(copy, completion: done)
         }
-        [object, object.secondCopy].map(limit: 2, get) { result in
+        [object.key, object.key.duplicate].map(limit: 2, get) { result in
             completion(result.isDamage ? .success(false) : result.map { $0[0] == $0[1] })
         }
     }

@@ -44,8 +44,13 @@ final class KnownDamage {
     }
 
     /// Adds what a listing shows. Lost objects become pending again, because somebody may have put them or a disk back.
-    func compare(_ image: ClusterImage, with bucket: Bucket, completion: @escaping () -> Void) {
-        BucketComparison(of: image, bucket: bucket).run { [self] result in
+    ///
+    /// - Parameter read: see `BucketComparison`.
+    func compare(
+        _ image: ClusterImage, with bucket: Bucket, reading read: Set<TopicIDPartition>? = nil,
+        completion: @escaping () -> Void
+    ) {
+        BucketComparison(of: image, bucket: bucket, reading: read).run { [self] result in
             switch result {
             case .success(let found):
                 comparisonError = nil

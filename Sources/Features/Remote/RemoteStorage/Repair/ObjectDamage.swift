@@ -16,7 +16,7 @@ public struct DamagedObject: Sendable, Hashable, Comparable {
 
     /// Returns nil unless the error says that an object with records or manifests is damaged.
     public init?(partition: TopicIDPartition, error: RemoteError) {
-        guard case .damaged(let key, _) = error, let object = RemoteObjectID(key) else { return nil }
+        guard let object = error.damagedObject else { return nil }
         self.init(partition: partition, object: object)
     }
 
@@ -52,4 +52,9 @@ public struct ObjectDamage: Sendable, Equatable {
         self.state = state
         self.offsets = offsets
     }
+}
+
+extension RemoteError {
+    /// The object with records or manifests that this error shows to be damaged.
+    var damagedObject: RemoteObjectID? { if case .damaged(let key, _) = self { RemoteObjectID(key) } else { nil } }
 }

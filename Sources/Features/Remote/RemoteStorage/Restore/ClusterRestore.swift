@@ -92,21 +92,13 @@ public struct ClusterRestore {
                     if let first = damage.first, !allowsDamage { return skip("\(first)") }
                     completion(.success(Choice(point: point, damagedPoints: damaged)))
                 }
-                findDamage(in: point, completion: checked)
+                ReferenceScan(bucket: bucket).findDamage(in: point.image, store: store, completion: checked)
             case .failure(let error) where error.isDamage:
                 skip("\(error)")
             case .failure(let error):
                 completion(.failure(error))
             }
         }
-    }
-
-    private func findDamage(in point: RestorePoint, completion: @escaping RemoteCompletion<[Damage]>) {
-        let scan = ReferenceScan(bucket: bucket)
-        let scanned = orFail(completion) {
-            scan.listObjects(including: store) { completion($0.map(scan.damage)) }
-        }
-        scan.add(point.image, completion: scanned)
     }
 
     // MARK: Preparing
@@ -137,7 +129,7 @@ public struct ClusterRestore {
         let created = orFail(completion) {
             pin(point, for: newStore.id) { completion($0.map { image }) }
         }
-        bucket.write(identity, completion: created)
+        bucket.write(identity, level: image.formatLevel, completion: created)
     }
 
     /// Garbage collection deletes the expired points, and then lists the pins. Here the order is the opposite. So
@@ -148,12 +140,12 @@ public struct ClusterRestore {
         let listed = orFail(completion) { (points: PointList) in
             if points.retained.contains(point.name) { return completion(.success(())) }
             // Garbage collection could not read the manifests of this pin, and would stop for ever.
-            bucket.delete([key, BucketLayout.identity(of: borrower)]) { _ in
+            bucket.deleteWithDuplicates([key, BucketLayout.identity(of: borrower)]) { _ in
                 completion(.failure(.other("the restore point \(point.name) has just expired: run the command again")))
             }
         }
         let pinned = orFail(completion) { bucket.listPoints(of: store, completion: listed) }
-        bucket.putTwice(point.encoded, at: key, completion: pinned)
+        bucket.putWithDuplicate(point.encoded, at: key, level: point.image.formatLevel, completion: pinned)
     }
 }
 

@@ -1,3 +1,4 @@
+import MartletBytes
 import MartletClocks
 import MartletController
 import MartletMetadata
@@ -42,37 +43,43 @@ public struct StoreClaim {
             name: name, clusterID: parts.clusterID, image: RestorePoint.image(atCut: image, atEnd: image),
             shortfalls: [])
         let pinKey = BucketLayout.pin(of: new.id, in: old.id)
-        let checked = orFail(completion) { (damage: Damage?) in
-            guard let damage else { return switchStore(to: new, pinned: image.remote, completion: completion) }
+        let checked = orFail(completion) { (problem: String?) in
+            guard let problem else { return switchStore(to: new, pinned: image.remote, completion: completion) }
             let reason = """
-                the bucket no longer has what this cluster knows of a tiered topic (\(damage)). Its data is probably older \
+                the bucket does not keep what this cluster knows of a tiered topic (\(problem)). Its data is probably older \
                 than the backup's window. Get the records back with 'martlet remote restore', or delete that topic
                 """
-            parts.bucket.delete([pinKey, BucketLayout.identity(of: new.id)]) { _ in completion(.failure(.other(reason)))
+            parts.bucket.deleteWithDuplicates([pinKey, BucketLayout.identity(of: new.id)]) { _ in
+                completion(.failure(.other(reason)))
             }
         }
-        let pinned = orFail(completion) { findTieredDamage(in: image, store: old.id, completion: checked) }
+        let pinned = orFail(completion) { checkTieredObjects(of: image, in: old, completion: checked) }
         let created = orFail(completion) {
-            parts.bucket.putTwice(pin.encoded, at: pinKey, completion: pinned)
+            parts.bucket.putWithDuplicate(pin.encoded, at: pinKey, level: image.formatLevel, completion: pinned)
         }
-        parts.bucket.write(identity, completion: created)
+        parts.bucket.write(identity, level: image.formatLevel, completion: created)
     }
 
     /// The other cluster may have collected these objects before the pin. Partitions that are not tiered do not depend on
     /// them, because they are uploaded again from the disks.
-    private func findTieredDamage(
-        in image: ClusterImage, store: StoreID, completion: @escaping RemoteCompletion<Damage?>
+    ///
+    /// A collection that has missed the pin may still be deleting, so it is not enough that the objects exist. That
+    /// collection has deleted the expired points first. So, as for a restore, this cluster's newest point has to be retained.
+    ///
+    /// - Parameter completion: gets why the pin does not suffice; nil if it does.
+    private func checkTieredObjects(
+        of image: ClusterImage, in store: RemoteStore, completion: @escaping RemoteCompletion<String?>
     ) {
-        let tiered = image.remote.sortedPointers.filter(\.pointer.isTiered)
+        let tiered = Set(image.remote.sortedPointers.filter(\.pointer.isTiered).map(\.partition))
         guard !tiered.isEmpty else { return completion(.success(nil)) }
-        let names = Set(tiered.map { image.topics.name(of: $0.partition) })
-        let scan = ReferenceScan(bucket: parts.bucket)
-        let scanned = orFail(completion) {
-            scan.listObjects(including: store) { result in
-                completion(result.map { sizes in scan.damage(given: sizes).first { names.contains($0.partition) } })
+        let listed = orFail(completion) { (points: PointList) in
+            let isRetained = PointName(store.newestPoint).map { points.retained.contains($0) } ?? (points.floor == 0)
+            guard isRetained else { return completion(.success("its newest restore point has expired")) }
+            ReferenceScan(bucket: parts.bucket, partitions: tiered).findDamage(in: image, store: store.id) { result in
+                completion(result.map { $0.first?.description })
             }
         }
-        scan.add(image, completion: scanned)
+        parts.bucket.listPoints(of: store.id, completion: listed)
     }
 
     private func switchStore(

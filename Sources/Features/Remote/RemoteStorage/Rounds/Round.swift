@@ -121,7 +121,7 @@ final class Round {
             }
             if haveAllResponded, !PlantedBug.cutWithoutFreeze.isOn {
                 let areFarApart = participants.count > 1 && longestResponseTime > Self.longestNearRoundTrip
-                return areFarApart && formatLevel.hasBackupPeerSteps ? prepareJointFreeze() : freeze()
+                return areFarApart && formatLevel.hasBackupPeerRequests ? prepareJointFreeze() : freeze()
             }
             cutTime = bucket.environment.wallTime
             hasOneInstant = haveAllResponded
@@ -212,23 +212,25 @@ final class Round {
             driver.metadata.decide { [storeID] controller in
                 controller.notePoint(name, in: storeID)
             } completion: { [self] _ in
-                repairDuplicates(of: imageAtEnd.remote.store) { [self] in completion(.success(outcome)) }
+                repairDuplicates(of: imageAtEnd) { [self] in completion(.success(outcome)) }
             }
         }
-        bucket.putTwice(point.encoded, at: BucketLayout.point(name, of: storeID), completion: written)
+        bucket.putWithDuplicate(
+            point.encoded, at: BucketLayout.point(name, of: storeID), level: image.formatLevel, completion: written)
     }
 
     /// Writes the small objects again that a restore needs, if they are lost or corrupt. Every round does so, and so a
     /// failure is only a delay.
-    private func repairDuplicates(of store: RemoteStore?, completion: @escaping () -> Void) {
-        guard let store else { return completion() }
+    private func repairDuplicates(of image: ClusterImage, completion: @escaping () -> Void) {
+        guard let store = image.remote.store else { return completion() }
         let identityKey = BucketLayout.identity(of: store.id)
         let identity = StoreIdentity(of: store, clusterID: driver.clusterID).encoded
         var keys = [identityKey]
         if let lender = store.lender { keys.append(BucketLayout.pin(of: store.id, in: lender)) }
         if let point = points.all.last(where: \.isComplete) { keys.append(BucketLayout.point(point, of: store.id)) }
         let repair = { [bucket] (key: ObjectKey, done: @escaping RemoteCompletion<Void>) in
-            bucket.repairDuplicate(at: key, fallback: key == identityKey ? identity : nil, completion: done)
+            bucket.repairDuplicate(
+                at: key, fallback: key == identityKey ? identity : nil, level: image.formatLevel, completion: done)
         }
         keys.forEach(limit: keys.count, repair) { _ in completion() }
     }

@@ -1,6 +1,5 @@
 import MartletBytes
 import MartletClocks
-import MartletController
 import MartletMetadata
 
 /// Runs the rounds and the garbage collections while its broker is the one that clients take for the controller.
@@ -41,12 +40,10 @@ public final class RoundDriver {
     private static let firstRoundDelay = Interval.seconds(5)
     /// The time from the discovery of damage to the round that repairs it.
     private static let repairDelay = Interval.seconds(1)
-    /// Each round of a verification may uncover more: a manifest, then its pages, and then their extents.
-    private static let mostVerificationRounds = 4
 
-    private let parts: Parts
+    let parts: Parts
     private let report: (Event) -> Void
-    private var image = ClusterImage.empty
+    private(set) var image = ClusterImage.empty
     private var isDriving = false
     private var isRoundRunning = false
     /// Counts the rounds in a row that give no complete point.
@@ -56,8 +53,6 @@ public final class RoundDriver {
     private var timerNumber = 0
     /// The requests for a round that begins after them.
     private var waitingForRound: [RemoteCompletion<RoundOutcome>] = []
-    /// Each has all references of a point in memory.
-    private let verifications = WorkQueue(limit: 1)
     /// A new driver does not know which rewrites are under way, so its first round leaves the fence where it is.
     private var fenceLimit: Int64 = 0
     private var isComparing = false
@@ -93,44 +88,13 @@ public final class RoundDriver {
         if isDriving { scheduleRound(after: min(.milliseconds(parts.settings.intervalMs), Self.firstRoundDelay)) }
     }
 
-    /// Runs a round that begins now, or when the present one has ended, and verifies its point.
-    public func checkpoint(completion: @escaping RemoteCompletion<RoundOutcome>) {
-        let written = orFail(completion) { [self] (outcome: RoundOutcome) in verify(outcome, completion: completion) }
-        waitingForRound.append(written)
+    // MARK: Rounds
+
+    /// Runs a round that begins now, or when the present one has ended.
+    func runRound(completion: @escaping RemoteCompletion<RoundOutcome>) {
+        waitingForRound.append(completion)
         beginRound()
     }
-
-    /// Checks a complete point as a restore does. A round touches only new objects, so it does not miss a lost one.
-    private func verify(_ round: RoundOutcome, completion: @escaping RemoteCompletion<RoundOutcome>) {
-        guard round.point.isComplete, let store = round.image.remote.store else { return completion(.success(round)) }
-        verifications.add { [self] done in
-            StoreVerification(of: store.id, in: parts.bucket, point: round.point, readsRecords: false).run {
-                [self] result in
-                completion(.success(take(verification: result, of: round)))
-                done()
-            }
-        }
-    }
-
-    private func take(verification: Result<StoreVerification.Report, RemoteError>, of round: RoundOutcome)
-        -> RoundOutcome
-    {
-        var outcome = round
-        switch verification {
-        case .success(let found):
-            outcome.isVerified = found.isIntact
-            let damage = found.damagedPoints.first?.description ?? found.damage.first?.description
-            if let damage { outcome.problems.append("the backup is damaged: \(damage)") }
-            if !found.isIntact { parts.damage.needsComparison = true }
-            // The collection after the next round reports the damage, or that it is gone.
-            if !found.isIntact || collectionProblem != nil { nextCollection = .distantPast }
-        case .failure(let error):
-            outcome.problems.append("the point cannot be verified: \(error)")
-        }
-        return outcome
-    }
-
-    // MARK: Rounds
 
     private func scheduleRound(after wait: Interval) {
         timerNumber += 1
@@ -185,49 +149,26 @@ public final class RoundDriver {
         switch result {
         case .success(let outcome):
             roundProblems = outcome.problems
-            // The last collection has deleted nothing, and its problem is out of date.
-            if !outcome.repaired.isEmpty { nextCollection = .distantPast }
+            // The problem of the last collection is out of date.
+            if !outcome.repaired.isEmpty { collectAfterNextRound() }
             compareIfDue(outcome.image)
         case .failure(let error):
             roundProblems = ["\(error)"]
         }
     }
 
-    // MARK: The store
-
     /// Creates the store if the backup has not started yet.
     private func findStore(completion: @escaping RemoteCompletion<StoreID>) {
         if let store = image.remote.store { return completion(.success(store.id)) }
-        let lacking = image.brokersWithoutBackup(seenBy: parts.nodeID)
-        guard lacking.isEmpty else {
-            let list = lacking.map(\.description).joined(separator: ", ")
-            return completion(.failure(.other("the backup begins when these brokers have martlet.remote.url: \(list)")))
-        }
-        // SeaweedFS creates a misspelt bucket when it is first written to, but fails to list it.
-        parts.bucket.listStoreIDs(completion: orFail(completion) { [self] _ in writeIdentity(completion: completion) })
-    }
-
-    /// The identity comes first, so that every store in the metadata has one.
-    private func writeIdentity(completion: @escaping RemoteCompletion<StoreID>) {
-        let store = RemoteStore(
-            id: StoreID(environment.randomNumber()), url: parts.settings.url,
-            creationTime: environment.wallTime.timestamp)
-        let identity = StoreIdentity(of: store, clusterID: parts.clusterID)
-        parts.bucket.write(
-            identity, completion: orFail(completion) { [self] in startBackup(in: store, completion: completion) })
-    }
-
-    private func startBackup(in store: RemoteStore, completion: @escaping RemoteCompletion<StoreID>) {
-        parts.metadata.decide { controller in
-            controller.startBackup(in: store)
-        } completion: { [self] isStarted in
-            guard isStarted == true else { return completion(.failure(.metadataNotStored)) }
-            report(.storeCreated(store.id))
-            completion(.success(store.id))
+        StoreCreation(parts: parts, image: image).run { [report] result in
+            if case .success(let store) = result { report(.storeCreated(store)) }
+            completion(result)
         }
     }
 
     // MARK: Garbage
+
+    func collectAfterNextRound() { nextCollection = .distantPast }
 
     private func collectGarbageIfDue(after round: RoundOutcome) {
         guard !isCollecting, environment.now >= nextCollection, let store = round.image.remote.store else { return }
@@ -255,29 +196,6 @@ public final class RoundDriver {
         guard isDriving, !parts.damage.hasPending else { return }
         parts.damage.suspect(object)
         scheduleRepairs()
-    }
-
-    /// Compares the bucket's listing with the pointers now, and runs the rounds that repair what is damaged.
-    ///
-    /// - Parameter completion: gets what is still damaged, and then what was repaired.
-    public func verify(completion: @escaping RemoteCompletion<[ObjectDamage]>) {
-        verify(roundsLeft: Self.mostVerificationRounds, repairedBefore: [], completion: completion)
-    }
-
-    private func verify(
-        roundsLeft: Int, repairedBefore: [ObjectDamage], completion: @escaping RemoteCompletion<[ObjectDamage]>
-    ) {
-        parts.damage.needsComparison = true
-        let ended = orFail(completion) { [self] (outcome: RoundOutcome) in
-            if let error = parts.damage.comparisonError { return completion(.failure(error)) }
-            let repaired = repairedBefore + outcome.repaired
-            guard parts.damage.obstacleToCompletePoint != nil, roundsLeft > 1 else {
-                return completion(.success(parts.damage.all(in: outcome.image) + repaired))
-            }
-            verify(roundsLeft: roundsLeft - 1, repairedBefore: repaired, completion: completion)
-        }
-        waitingForRound.append(ended)
-        beginRound()
     }
 
     /// The regular comparison runs beside the rounds, because a listing may take longer than an interval.

@@ -55,12 +55,33 @@ final class SalvageReader {
     var lacksMarkers: Bool { transactions.values.contains(where: \.awaitsAbort) }
 
     /// Takes the state of a log that already has the records before the first extent.
-    func resume(after log: LogComparison) {
+    ///
+    /// The log does not show which of its open transactions await an abort, so the extents before its end are read once more.
+    func resume(after log: RecoveringLogState, completion: @escaping RemoteCompletion<Void>) {
         leaderEpoch = max(leaderEpoch, log.lastEpoch)
         for producer in log.openTransactions {
             transactions[producer.id] = OpenTransaction(
                 producerID: producer.id, producerEpoch: producer.epoch, firstOffset: producer.transactionStart ?? -1)
         }
+        guard !transactions.isEmpty else { return completion(.success(())) }
+        let earlier = SalvageReader(of: pointer, in: bucket)
+        let replayed = orFail(completion) { [self] in
+            for transaction in earlier.transactions.values where transaction.awaitsAbort {
+                transactions[transaction.producerID]?.awaitsAbort = true
+            }
+            completion(.success(()))
+        }
+        earlier.readExtents(before: log.offsets.upperBound, completion: replayed)
+    }
+
+    private func readExtents(before end: Int64, completion: @escaping RemoteCompletion<Void>) {
+        let discard = { [self] (extent: ManifestEntry, done: @escaping RemoteCompletion<Void>) in
+            read(extent) { result in done(result.map { _ in }) }
+        }
+        let listed = orFail(completion) { (extents: [ManifestEntry]) in
+            extents.compactMap { $0.clamped(to: 0..<end) }.forEach(limit: 1, discard, completion: completion)
+        }
+        listExtents(completion: listed)
     }
 
     // MARK: Reading

@@ -42,7 +42,8 @@ final class TierSalvage {
             }
             let salvaged = orFail(completion) { [self] in
                 manifest.encodedSummary = summary.encoded
-                writer.write(manifest.encoded(at: image.formatLevel), completion: written)
+                let level = image.formatLevel
+                writer.forManifests(at: level).write(manifest.encoded(at: level), completion: written)
             }
             let listed = orFail(completion) { [self] (extents: [ManifestEntry]) in
                 extents.forEach(limit: 1, { [self] in salvage($0, writer: writer, done: $1) }, completion: salvaged)

@@ -1,12 +1,17 @@
 import MartletMetadata
+import MartletObjectStorage
 
 /// Uploads new objects under the number of one round.
 struct ObjectWriter {
     let bucket: Bucket
     let store: StoreID
     let round: Int64
-    /// Whether each object also gets its `secondCopy`.
-    var writesTwice = false
+    /// Set in a writer of manifests and pages, which get the duplicates of this level.
+    var manifestLevel: FormatLevel?
+
+    func forManifests(at level: FormatLevel) -> ObjectWriter {
+        ObjectWriter(bucket: bucket, store: store, round: round, manifestLevel: level)
+    }
 
     func makeID() -> RemoteObjectID {
         RemoteObjectID(store: store, round: round, random: bucket.environment.randomNumber())
@@ -19,10 +24,11 @@ struct ObjectWriter {
     }
 
     fileprivate func put(_ bytes: [UInt8], as object: RemoteObjectID, completion: @escaping RemoteCompletion<Void>) {
-        let copies = writesTwice ? [object, object.secondCopy] : [object]
-        copies.forEach(
-            limit: copies.count, { copy, done in bucket.put(bytes, as: copy, completion: done) }, completion: completion
-        )
+        let copies = manifestLevel.map { object.key.copies(at: $0).count } ?? 1
+        bucket.uploadLimit.admit(bytes: bytes.count * copies) {
+            guard let manifestLevel else { return bucket.put(bytes, at: object.key, completion: completion) }
+            bucket.putWithDuplicate(bytes, at: object.key, level: manifestLevel, completion: completion)
+        }
     }
 }
 

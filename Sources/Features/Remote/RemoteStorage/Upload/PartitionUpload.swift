@@ -54,6 +54,7 @@ final class PartitionUpload {
     /// Whether there is anything to do. There is not if a later round has come first.
     var isDue: Bool {
         guard target.upperBound >= previous.offsets.upperBound else { return false }
+        if let object = previous.manifest?.object, object.store == store.id, object.round > store.round { return false }
         return target != previous.offsets || rewrite != nil || isManifestOld || concernsTiering || !damage.isEmpty
     }
 

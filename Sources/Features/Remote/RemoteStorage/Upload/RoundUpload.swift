@@ -60,8 +60,7 @@ final class RoundUpload {
         let now = writer.bucket.environment.now
         repairDeadline = now + .milliseconds((deadline - now).milliseconds / 2)
         rebuilder = ManifestRebuilder(bucket: writer.bucket, logs: logs)
-        manifestWriter = ObjectWriter(
-            bucket: writer.bucket, store: writer.store, round: writer.round, writesTwice: formatLevel.hasManifestCopies)
+        manifestWriter = writer.forManifests(at: formatLevel)
         manifestPacks = PackWriter(manifestWriter)
     }
 

@@ -1,11 +1,11 @@
 import MartletBytes
 import MartletClocks
-import MartletLogStorage
 import MartletMetadata
 import MartletObjectStorage
 import MartletRecords
 import Testing
 
+@testable import MartletLogStorage
 @testable import MartletRemoteStorage
 
 /// Responds at once, so that each operation has ended when its call returns.
@@ -121,6 +121,30 @@ private final class ImmediateStore: ObjectStore, RemoteEnvironment {
         #expect(salvaged.loss.abortedTransactions == aborted)
     }
 
+    @Test func anInterruptedDownloadForgetsNoAbort() throws {
+        let extents = try upload("1 2 3 | 3- | 3 3+ 1+")
+        let writer = ObjectWriter(bucket: bucket, store: Samples.storeID, round: 1)
+        var pointer = Samples.pointer(0..<7)
+        pointer.manifest =
+            try result { writer.write(Manifest(entries: extents).encoded(at: .two), completion: $0) } as ObjectRange
+        try result { bucket.write(StoreIdentity(of: Samples.store(), clusterID: "c"), level: .two, completion: $0) }
+        store.objects[extents[1].location.object.key] = nil
+        var log = RecoveringLogState(commonEnd: 4, offsets: 0..<4, isCompacted: false, isTiered: false)
+        log.openTransactions = [
+            Log.Producer(id: 3, epoch: 0, lastSequence: 0, lastTimestamp: 1, coordinatorEpoch: 0, transactionStart: 2)
+        ]
+        let reader = SalvageReader(of: pointer, in: bucket)
+        try result { reader.resume(after: log, completion: $0) }
+        #expect(reader.lacksMarkers)
+        let rest = try result { reader.read(extents[2], completion: $0) }
+        #expect(!rest.isIntact, "the next marker has become an abort")
+    }
+
+    @Test func nothingHasADuplicateThatAnEarlierVersionMayDelete() throws {
+        try result { bucket.write(StoreIdentity(of: Samples.store(), clusterID: "c"), level: .one, completion: $0) }
+        #expect(store.objects.count == 1)
+    }
+
     @Test func aFlippedBitCostsOneBlock() throws {
         let extents = try upload("1 2 L L 1- 2+ L")
         store.objects[extents[0].location.object.key]?[900_000] ^= 1
@@ -139,14 +163,14 @@ private final class ImmediateStore: ObjectStore, RemoteEnvironment {
     func eitherOfTwoObjectsIsEnough(damaged: Int, remains: [UInt8]?) throws {
         let identity = StoreIdentity(of: Samples.store(), clusterID: "cluster")
         let key = BucketLayout.identity(of: identity.id)
-        try result { bucket.write(identity, completion: $0) }
+        try result { bucket.write(identity, level: .two, completion: $0) }
         let intact = store.objects
-        store.objects[key.withDuplicate[damaged]] = remains
+        store.objects[key.copies(at: .two)[damaged]] = remains
         let listed = try result(of: bucket.listStores)
         #expect(listed == [identity])
-        try result { bucket.repairDuplicate(at: key, fallback: nil, completion: $0) }
+        try result { bucket.repairDuplicate(at: key, fallback: nil, level: .two, completion: $0) }
         #expect(store.objects == intact)
-        try result { bucket.delete([key], completion: $0) }
+        try result { bucket.deleteWithDuplicates([key], completion: $0) }
         #expect(store.objects.isEmpty)
     }
 }

@@ -22,9 +22,14 @@ import Testing
         }
 
         /// The rounds of the objects with records or manifests.
-        var storedRounds: Set<Int64> { Set(store.objects.keys.compactMap { RemoteObjectID($0)?.round }) }
+        var storedRounds: Set<Int64> { Set(store.objects.keys.compactMap { RemoteObjectID($0.original)?.round }) }
 
         func finishRequests() { clock.advance(by: 600_000) }
+
+        func lose(_ keys: [ObjectKey]) {
+            bucket.delete(keys) { _ in }
+            finishRequests()
+        }
 
         /// Stores an extent and its manifest, and returns metadata that refers to these alone.
         @discardableResult
@@ -33,7 +38,7 @@ import Testing
             let manifest = Manifest(entries: [extent]).encoded(at: .one)
             let pack = RemoteObjectID(store: Samples.storeID, round: round, random: 1)
             store.put([UInt8](repeating: 0, count: Int(extent.size)), at: extent.location.object.key) { _ in }
-            store.put(manifest, at: pack.key) { _ in }
+            bucket.putWithDuplicate(manifest, at: pack.key, level: .two) { _ in }
             finishRequests()
             var pointer = Samples.pointer(extent.offsets)
             pointer.manifest = ObjectRange(object: pack, bytes: manifest.indices, checksum: manifest.checksum)
@@ -51,12 +56,15 @@ import Testing
             return point
         }
 
-        func collect(isPointWritten: Bool = false, newestKnown: PointName? = nil) {
+        func collect(
+            isPointWritten: Bool = false, newestKnown: PointName? = nil, pointer: RemotePointer = RemotePointer()
+        ) {
             var present = Samples.store(round: 10, fence: 9)
             present.newestPoint = newestKnown?.description ?? ""
             var round = RoundOutcome(
                 point: Samples.name(round: 10, isComplete: false, floor: points.isEmpty ? 0 : 2), problems: [],
-                earlierPoints: PointList(points), image: Samples.image(store: present), fenceLimit: 10, repaired: [])
+                earlierPoints: PointList(points), image: Samples.image([Samples.record(of: pointer)], store: present),
+                fenceLimit: 10, repaired: [])
             if !isPointWritten { round.writeError = .other("the store is full") }
             GarbageCollection(of: present, after: round, bucket: bucket).run { _ in }
             finishRequests()
@@ -70,6 +78,38 @@ import Testing
         world.store.refusals[.put] = .refused("full")
         world.collect(newestKnown: world.points.last)
         #expect(world.storedRounds == [2, 5, 9])
+    }
+
+    @Test(arguments: [false, true]) func damageKeepsOnlyTheLastCopyOfTieredRecords(isTiered: Bool) {
+        let world = World()
+        for round: Int64 in [0, 1] { world.writePoint(round: round) }
+        var pointer = world.writePoint(round: 2).image.remote[Samples.partition]
+        pointer.isTiered = isTiered
+        world.upload(round: 4)
+        world.lose([Samples.entry(0..<1, round: 2).location.object.key])
+        world.store.refusals[.put] = .refused("full")
+        world.collect(pointer: pointer)
+        #expect(world.storedRounds == (isTiered ? [1, 2] : [2]))
+        let hasOlderPoint = world.store.objects[BucketLayout.point(world.points[1], of: Samples.storeID)] != nil
+        #expect(hasOlderPoint == isTiered)
+    }
+
+    @Test func aLostManifestKeepsOnlyWhatItMayReferTo() throws {
+        let world = World()
+        for round: Int64 in [1, 4] { world.upload(round: round) }
+        let manifest = try #require(world.writePoint(round: 2).image.remote[Samples.partition].manifest)
+        world.lose(manifest.object.key.copies(at: .two))
+        world.collect()
+        #expect(world.storedRounds == [1, 2])
+    }
+
+    @Test func aDuplicateAloneIsKeptOrDeletedAsItsObjectWouldBe() throws {
+        let world = World()
+        let images = [world.upload(round: 1), world.writePoint(round: 2).image]
+        let packs = images.compactMap { $0.remote[Samples.partition].manifest?.object.key }
+        world.lose(packs)
+        world.collect()
+        #expect(packs.map { world.store.objects[$0.duplicate] != nil } == [false, true])
     }
 
     @Test func aStoreThatItsFirstUploadHasFilledIsFreed() {

@@ -122,8 +122,8 @@ import Testing
         #expect(repair(second, disks: [1: 6..<6]) == ["repairing 3..<6"])
     }
 
-    @Test func aPageIsReadFromItsSecondCopy() {
-        copies.objects[page.secondCopy.key] = copies.objects.removeValue(forKey: page.key)
+    @Test func aPageIsReadFromItsDuplicate() {
+        copies.objects[page.key.duplicate] = copies.objects.removeValue(forKey: page.key)
         #expect(repair(page, disks: [:]) == ["repaired 0..<6"])
         #expect(entries == extents)
     }
