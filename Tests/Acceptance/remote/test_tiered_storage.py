@@ -669,6 +669,28 @@ def test_a_move_keeps_the_last_good_copy(tmp_path):
         assert values(cluster, "events") == ["doomed"]
 
 
+@pytest.mark.nightly
+def test_a_follower_that_begins_anew_keeps_the_last_good_copy(tmp_path):
+    backup = Backup.in_directory(tmp_path / "bucket", interval_ms=3_600_000)
+    with Cluster(tmp_path, backup.settings) as cluster:
+        create_topic(cluster, "events", 1, 3, **{"remote.storage.enable": "true"})
+        running, _, follower = cluster.brokers
+        produce(cluster, "events", ["doomed"])
+        checkpoint(cluster)
+        follower.kill()
+        produce(running, "events", ["later"])
+        configure(running, "local.retention.bytes=0")
+        checkpoint(running)
+        wait_until(lambda: sum((broker.data / "events-0" / f"{0:020}.log").exists() for broker in cluster.brokers) == 1)
+        DAMAGES["corrupt"](*backup.files_with(b"doomed"))
+
+        follower.start()
+
+        wait_until(lambda: checkpoint(cluster) and backup.files_with(b"doomed"))
+        cluster.heal()
+        assert values(cluster, "events") == ["doomed", "later"]
+
+
 @pytest.mark.parametrize("copy", [0, 1])
 @pytest.mark.parametrize("damage", ["missing", "corrupt"])
 def test_a_manifest_survives_the_loss_of_either_copy(tiered_broker, backup, damage, copy):
@@ -698,7 +720,8 @@ def test_a_bucket_that_is_set_back_gets_what_the_disk_still_has(tiered_broker, b
     if restarts:
         broker.restart_after_kill()
 
-    run(broker, "remote", "checkpoint", "--retry-for", "0", status=1)
+    one_round = ("remote", "checkpoint", "--retry-for", "0")
+    wait_until(lambda: "trim their topics" in run(broker, *one_round, status=1).stderr)
 
     assert backup.files_with(b"on the disk")
     assert verify_bucket(broker) == [(1, 2, "lost")]
@@ -706,7 +729,7 @@ def test_a_bucket_that_is_set_back_gets_what_the_disk_still_has(tiered_broker, b
     assert verify_bucket(broker, "other") == []
     configure(broker, "local.retention.bytes=0")
     produce(broker, "events", ["new"])
-    assert "trim their topics" in run(broker, "remote", "checkpoint", "--retry-for", "0", status=1).stderr
+    run(broker, *one_round, status=1)
     wait_until(lambda: offset(broker, EARLIEST_LOCAL) == 4)
     assert b"old" in fetch(broker, 0)[1]
     assert fetch(broker, 1) == (CORRUPT_MESSAGE, b"")

@@ -23,9 +23,11 @@ public final class RequestedRounds {
         driver.runRound(completion: orFail(completion) { [self] in verifyPoint(of: $0, completion: completion) })
     }
 
-    /// Checks a complete point as a restore does. A round touches only new objects, so it does not miss a lost one.
+    /// Checks a point as a restore does. A round touches only new objects, so it does not miss a lost one.
     private func verifyPoint(of round: RoundOutcome, completion: @escaping RemoteCompletion<RoundOutcome>) {
-        guard round.point.isComplete, let store = round.image.remote.store else { return completion(.success(round)) }
+        // A point that is partial because of damage is checked too, so that the response names the damage.
+        let needsCheck = round.point.isComplete || !parts.damage.confirmed.isEmpty
+        guard needsCheck, let store = round.image.remote.store else { return completion(.success(round)) }
         verifications.add { [self] done in
             StoreVerification(of: store.id, in: parts.bucket, point: round.point, readsRecords: false).run {
                 [self] result in
@@ -41,7 +43,7 @@ public final class RequestedRounds {
         var outcome = round
         switch verification {
         case .success(let found):
-            outcome.isVerified = found.isIntact
+            outcome.isVerified = round.point.isComplete && found.isIntact
             let damage = found.damagedPoints.first?.description ?? found.damage.first?.description
             if let damage { outcome.problems.append("the backup is damaged: \(damage)") }
             if !found.isIntact, parts.damage.confirmed.contains(where: { $0.state == .lost }) {
