@@ -3,6 +3,7 @@ import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletRuntime
+import MartletTextFormats
 
 /// Sends the commands for the backup to Martlet's controller. With other brokers they fail with `unsupportedVersion`.
 package struct BackupAdmin {
@@ -17,7 +18,11 @@ package struct BackupAdmin {
     package func send(
         _ action: BackupAction, isForced: Bool = false, completion: @escaping AdminCompletion<ManageBackupResponse>
     ) {
-        let request = ManageBackupRequest(action: action.rawValue, isForced: isForced)
+        send(request: ManageBackupRequest(action: action.rawValue, isForced: isForced), completion: completion)
+    }
+
+    private func send(request: ManageBackupRequest, completion: @escaping AdminCompletion<ManageBackupResponse>) {
+        let action = BackupAction(rawValue: request.action)
         let responded = orFail(completion) { (response: ManageBackupResponse) in
             guard response.errorCode == .none else {
                 return completion(.failure(ClientError(response.errorCode, response.errorMessage, doing: "the backup")))
@@ -38,12 +43,20 @@ package struct BackupAdmin {
 
     /// Has the cluster compare the bucket's listing with its pointers now, and repair what is damaged.
     ///
-    /// - Parameter completion: gets up to 1,000 ranges that were repaired or are still damaged, the damaged ones first.
-    ///   It gets nil if no backup is running.
-    package func verifyBucket(completion: @escaping AdminCompletion<[ManageBackupResponse.BucketDamage]?>) {
+    /// - Parameters:
+    ///   - topics: those that are read and reported; empty for all.
+    ///   - readsRecords: whether the controller also downloads the records, and compares them with their checksums.
+    ///   - completion: gets up to 1,000 ranges that were repaired or are still damaged, the damaged ones first. It gets nil
+    ///     if no backup is running.
+    package func verifyBucket(
+        topics: [String], readsRecords: Bool,
+        completion: @escaping AdminCompletion<[ManageBackupResponse.BucketDamage]?>
+    ) {
         let described = orFail(completion) { (status: ManageBackupResponse) in
             guard status.kind == .running else { return completion(.success(nil)) }
-            send(.verify) { result in completion(result.map { $0.damage }) }
+            let request = ManageBackupRequest(
+                action: BackupAction.verify.rawValue, topics: topics, readsRecords: readsRecords)
+            send(request: request) { result in completion(result.map { $0.damage }) }
         }
         send(.describe, completion: described)
     }
@@ -58,7 +71,14 @@ extension ManageBackupResponse.BucketDamage {
     package var kind: BucketDamageState { BucketDamageState(rawValue: state) ?? .repairing }
 
     /// For example `orders-3, offsets 10 to 19: lost (KEY)`.
-    package var text: String {
-        "\(topic)-\(partition), offsets \(startOffset) to \(endOffset - 1): \(kind) (\(object))"
+    package var text: String { "\(place): \(kind) (\(object))" }
+
+    var place: String { "\(topic)-\(partition), offsets \(startOffset) to \(endOffset - 1)" }
+
+    package var json: JSON {
+        JSON(members: [
+            "topic": .string(topic), "partition": .integer(partition), "startOffset": .integer(startOffset),
+            "endOffset": .integer(endOffset), "object": .string(object), "state": .string("\(kind)"),
+        ])
     }
 }
