@@ -106,7 +106,7 @@ public struct LogSync: Sendable {
         if needsVolumeSync { return try location.fileSystem.volume(of: location.directory).sync() }
         for file in files { try file.sync() }
         for seal in seals where !remainder.seals.contains(seal.baseOffset) { try seal.sync(location) }
-        if let transactionIndex { try location.fileSystem.open(transactionIndex, .readWrite).sync() }
+        if let transactionIndex { try location.fileSystem.open(transactionIndex, .readWriteCreate).sync() }
         if let directory, !PlantedBug.namesNotSynced.isOn { try location.fileSystem.syncDirectory(directory) }
     }
 
@@ -164,7 +164,7 @@ struct SegmentSeal: Sendable {
     func perform(_ location: LogLocation) throws(FileError) -> Bool {
         do {
             // Truncating a file to its own length releases the space reserved behind its end.
-            try location.fileSystem.open(location.path(baseOffset, .log), .readWrite).truncate(to: size)
+            try location.openForWriting(segment: baseOffset).truncate(to: size)
             for write in indexWrites { try write.perform(location.fileSystem) }
             return true
         } catch {

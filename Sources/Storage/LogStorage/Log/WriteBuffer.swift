@@ -72,7 +72,7 @@ public struct BufferFlush: Sendable {
         switch target {
         case .file(let file): try file.writeAll(patches)
         case .closedFile(let location, let segment):
-            try location.fileSystem.open(location.path(segment, .log), .readWrite).writeAll(patches)
+            try location.openForWriting(segment: segment).writeAll(patches)
         }
     }
 }

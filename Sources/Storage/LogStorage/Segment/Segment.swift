@@ -194,21 +194,20 @@ extension Segment {
         timeIndexFile = nil
     }
 
-    /// The segment's file, which is opened if it is closed.
+    /// The segment's file for a write. It is opened if it is closed.
     mutating func openFile(_ location: LogLocation) throws(FileError) -> any File {
         if let log { return log }
-        let file = try location.fileSystem.open(location.path(baseOffset, .log), .readWrite)
+        let file = try location.openForWriting(segment: baseOffset)
         log = file
         return file
     }
 
     /// As `openFile`, for a read.
     mutating func openLog(_ location: LogLocation) throws(ReadFailure) -> any File {
-        do {
-            return try openFile(location)
-        } catch {
-            throw .file(error)
-        }
+        if let log { return log }
+        let file = try location.open(baseOffset, .log, .readWrite)
+        log = file
+        return file
     }
 
     mutating func openOffsetIndex(_ location: LogLocation) throws(ReadFailure) -> any File {
@@ -238,6 +237,12 @@ struct LogLocation: Sendable {
 
     /// The error for a directory that cannot be read: EIO.
     var unreadable: FileError { FileError("read", directory, code: 5) }
+
+    /// Creates the file again if it was lost, so that its earlier batches become a damaged range. An error would fail the whole
+    /// log directory until the next start.
+    func openForWriting(segment offset: Int64) throws(FileError) -> any File {
+        try fileSystem.open(path(offset, .log), .readWriteCreate)
+    }
 
     func open(_ offset: Int64, _ kind: LogFiles.Kind, _ mode: OpenMode) throws(ReadFailure) -> any File {
         do {

@@ -82,7 +82,7 @@ public struct LogTruncation: Sendable {
             try keepsCutRecords ? recoverer.setAside(segment: base) : recoverer.remove(segment: base)
             try recoverer.disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         }
-        let file = try location.open(cut.segment, .log, .readWrite)
+        let file = try location.open(cut.segment, .log, .readWriteCreate)
         if keepsCutRecords {
             let size = try recoverer.disk(file.size)
             _ = try recoverer.keepCut(file, cut.position..<max(size, cut.position), cut.end)

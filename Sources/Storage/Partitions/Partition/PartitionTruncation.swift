@@ -92,6 +92,9 @@ final class PartitionTruncation {
     private func findCut(before offset: Int64) {
         hosted.runQuery(log.cut(before: offset)) { [self] found in
             switch found {
+            case .failure(let error) where error.isMissing:
+                hosted.repair.reportBadFile(at: max(offset - 1, 0))
+                completion(false)
             case .failure(let error):
                 resources.disk.fail(hosted, with: error)
                 completion(false)
