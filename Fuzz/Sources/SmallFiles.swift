@@ -95,9 +95,9 @@ enum SmallFiles {
             let checksum = bytes.withUnsafeBytes { CRC32C.of(UnsafeRawBufferPointer(rebasing: $0[6...])) }
             withUnsafeBytes(of: checksum.bigEndian) { bytes.replaceSubrange(2..<6, with: $0) }
         }
-        guard let state = bytes.withUnsafeBytes({ ProducerSnapshot.decode($0) }) else { return }
+        guard let state = bytes.withUnsafeBytes({ ProducerSnapshot.decode($0)?.producers }) else { return }
         let encoded = ProducerSnapshot.encode(state)
-        let again = encoded.withUnsafeBytes { ProducerSnapshot.decode($0) }
+        let again = encoded.withUnsafeBytes { ProducerSnapshot.decode($0)?.producers }
         require(again.map { ProducerSnapshot.encode($0) } == encoded, "producers changed")
     }
 }

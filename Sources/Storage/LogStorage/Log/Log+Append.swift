@@ -143,8 +143,7 @@ extension Log {
     /// Begins a new segment in memory. Its file is created by the first write to it; the segment before does not change
     /// until that has succeeded. Returns the producers at the beginning of the new segment.
     private func beginSegment(now: WallTime) -> WaitingSnapshot {
-        let snapshot = WaitingSnapshot(
-            offset: logEndOffset, bytes: ProducerSnapshot.encode(producers), beginsSegment: true)
+        let snapshot = snapshotAtEnd(beginsSegment: true)
         segments.segments.append(Segment(baseOffset: logEndOffset, createdAt: now))
         return snapshot
     }

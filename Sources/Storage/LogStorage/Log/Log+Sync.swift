@@ -52,7 +52,7 @@ extension Log {
                 hasTransactions = hasTransactions || !segment.abortedTransactions.isEmpty
             }
         }
-        if includingActive, snapshots.isDue, staged.isEmpty { snapshotProducers() }
+        if includingActive, snapshots.isDue, staged.isEmpty { snapshots.add(snapshotAtEnd(beginsSegment: false)) }
         let (newSnapshots, obsoleteSnapshots) = snapshots.beginSync(upTo: upTo) { segments.index(of: $0) != nil }
         precondition(newSnapshots.allSatisfy { $0.offset <= upTo }, "a snapshot follows the sync of its records")
         let syncsTransactionIndex = !newSnapshots.isEmpty && segments.active.storedAbortedTransactions > 0
@@ -69,9 +69,9 @@ extension Log {
                 ? location.path(segments.active.baseOffset, .transactionIndex) : nil, location: location)
     }
 
-    private func snapshotProducers() {
-        snapshots.add(
-            WaitingSnapshot(offset: logEndOffset, bytes: ProducerSnapshot.encode(producers), beginsSegment: false))
+    func snapshotAtEnd(beginsSegment: Bool) -> WaitingSnapshot {
+        let bytes = ProducerSnapshot.encode(producers, after: segments.segments[...])
+        return WaitingSnapshot(offset: logEndOffset, bytes: bytes, beginsSegment: beginsSegment)
     }
 
     /// The sync is done: what it covers is durable. What it left undone is repeated by the next one.
@@ -132,7 +132,7 @@ extension Log {
             return nil
         }
         segments.active.needsSealing = segments.active.exists
-        if snapshots.offsets.last != logEndOffset { snapshotProducers() }
+        if snapshots.offsets.last != logEndOffset { snapshots.add(snapshotAtEnd(beginsSegment: false)) }
         return makeSync(includingActive: true)
     }
 }

@@ -7,15 +7,21 @@ import MartletRecords
 /// the checksum covers it; there the older batches stand, so that what a client had in flight is recognised after a
 /// restart.
 ///
-///     version i16 = 1, crc u32 (CRC-32C of the rest), count i32, entries…, "MRTL", count i32, older batches…
-enum ProducerSnapshot {
+///     version i16 = 1, crc u32 (CRC-32C of the rest), count i32, entries…, "MRTL", count i32, older batches…,
+///     last abort marker i64 (if there is one)
+struct ProducerSnapshot {
+    let producers: ProducerState
+    /// The offset of the last marker in the transaction indexes when the snapshot was taken.
+    let lastAbortMarker: Int64?
+
     private static let version: Int16 = 1
     private static let historyMark: UInt32 = 0x4D52_544C
     private static let checkedFrom = 6
     private static let entrySize = 42
     private static let historySize = 32
 
-    static func encode(_ state: ProducerState) -> [UInt8] {
+    /// - Parameter segments: those with the batches before the snapshot.
+    static func encode(_ state: ProducerState, after segments: ArraySlice<Segment> = []) -> [UInt8] {
         let producers = state.entries.sorted { $0.key < $1.key }
         var writer = ByteWriter(capacity: 14 + producers.count * entrySize)
         writer.write(version)
@@ -38,6 +44,9 @@ enum ProducerSnapshot {
                 writer.write(batch.timestamp)
             }
         }
+        if let aborted = segments.last(where: { !$0.abortedTransactions.isEmpty })?.abortedTransactions.last {
+            writer.write(aborted.lastOffset)
+        }
         let crc = writer.withUnsafeBytes { CRC32C.of(UnsafeRawBufferPointer(rebasing: $0[checkedFrom...])) }
         writer.overwrite(Int32(bitPattern: crc), at: 2)
         return writer.bytes
@@ -56,7 +65,7 @@ enum ProducerSnapshot {
     }
 
     /// nil where the bytes are not a whole snapshot.
-    static func decode(_ bytes: UnsafeRawBufferPointer) -> ProducerState? {
+    static func decode(_ bytes: UnsafeRawBufferPointer) -> ProducerSnapshot? {
         guard bytes.count >= checkedFrom else { return nil }
         do {
             var cursor = ByteCursor(bytes)
@@ -73,7 +82,8 @@ enum ProducerSnapshot {
                 if let last { entry.batches.append(last) }
                 state.restore(entry, producerID: id)
             }
-            return state
+            let lastAbortMarker = cursor.remaining >= 8 ? try cursor.int64() : nil
+            return ProducerSnapshot(producers: state, lastAbortMarker: lastAbortMarker)
         } catch {
             return nil
         }

@@ -64,7 +64,7 @@ extension LogRecoverer {
             try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         }
         try storeTransactions(before: index)
-        let bytes = ProducerSnapshot.encode(producers)
+        let bytes = ProducerSnapshot.encode(producers, after: segments[..<index])
         // No snapshot follows an unwritten one: the next recovery might begin there, and would not make up for the first.
         if !isDiskFull { try replaceUnlessDiskFull(location.path(offset, .snapshot), with: bytes) }
         if isDiskFull {

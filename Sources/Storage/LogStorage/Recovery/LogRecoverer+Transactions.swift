@@ -1,4 +1,5 @@
 import MartletFiles
+import MartletRecords
 
 /// Transaction indexes and their checksums.
 extension LogRecoverer {
@@ -19,6 +20,23 @@ extension LogRecoverer {
             segment.hasBadIndexes = true
             rebuildFrom = min(rebuildFrom, segment.baseOffset)
         }
+    }
+
+    /// Whether the checksums are missing, or older than a marker that a producer snapshot names. Without this check:
+    ///
+    /// 1. A transaction index is lost together with the checksums, or both are set back.
+    /// 2. Recovery begins at the snapshot, so it reads no marker. The aborted records count as committed.
+    func checksumsLack(abortMarker offset: Int64) -> Bool {
+        guard var segment = segments.last(where: { $0.baseOffset <= offset }) else { return false }
+        let checkedCount = transactionChecksums.entries[segment.baseOffset]?.count ?? 0
+        if segment.abortedTransactions.prefix(checkedCount).contains(where: { $0.lastOffset == offset }) {
+            return false
+        }
+        // Compaction removes the entry together with the aborted records, and the marker some time later.
+        guard segment.isSealed, let header = (try? segment.locate(offset, location, .blocking))?.header else {
+            return true
+        }
+        return header.baseOffset == offset && header.recordCount > 0 && !header.attributes.hasDeleteHorizon
     }
 
     /// Completes the transaction indexes of the segments before `end`. This must happen before a producer snapshot is
@@ -47,7 +65,7 @@ extension LogRecoverer {
         segments[index].storedAbortedTransactions = count
     }
 
-    /// Reads the checksums of the transaction indexes. Without them the indexes are believed as they are.
+    /// Reads the checksums of the transaction indexes.
     mutating func loadTransactionChecksums() throws(ReadFailure) {
         let path = "\(location.directory)/\(LogFiles.transactionChecksums)"
         guard let bytes = try disk({ () throws(FileError) in try location.fileSystem.readAll(path) }) else { return }

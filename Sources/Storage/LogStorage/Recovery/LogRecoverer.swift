@@ -174,7 +174,7 @@ struct LogRecoverer {
         if let start = checkpointed.offset, start <= reached { return max(start, firstOffset) }
         var start = firstOffset
         if let epochStart = storedEpochs.entries.first?.startOffset, epochStart > firstOffset, epochStart <= end,
-            checkpointed.offset != nil || !checkpointed.isKnown, try !hasOnlyGap(before: epochStart)
+            checkpointed.offset != nil || !checkpointed.isKnown, try hasDeletedBatch(before: epochStart)
         {
             start = epochStart
         }
@@ -186,11 +186,14 @@ struct LogRecoverer {
         return start
     }
 
-    /// Whether no batch begins before `offset`. A follower that has replicated a compacted log has its first epoch
-    /// where its first batch was, however far before it the log starts.
-    private mutating func hasOnlyGap(before offset: Int64) throws(ReadFailure) -> Bool {
-        guard let first = segments.firstIndex(where: { !$0.isEmpty }) else { return false }
-        return try firstHeader(first)?.baseOffset ?? -1 >= offset
+    /// Whether the first leader epoch begins at `offset` because earlier records were deleted. Epochs that were replicated or
+    /// rebuilt begin with the first batch that compaction or damage has left, however far before it the log starts.
+    private mutating func hasDeletedBatch(before offset: Int64) throws(ReadFailure) -> Bool {
+        guard configuration.cleanupPolicy.contains(.delete) else { return false }
+        guard let first = segments.firstIndex(where: { !$0.isEmpty }), let header = try firstHeader(first) else {
+            return false
+        }
+        return header.baseOffset < offset
     }
 }
 
@@ -344,16 +347,22 @@ extension LogRecoverer {
     /// Returns whether there was one that can be used.
     private mutating func loadSnapshot(_ inventory: LogInventory) throws(ReadFailure) -> Bool {
         replayedTo = segments[0].baseOffset
-        for offset in inventory.snapshots.reversed()
-        where (offset <= recoveryPoint || isClean) && offset <= rebuildFrom {
+        // After an earlier snapshot, batches are missing. A transaction that ended among them would stay open for ever.
+        let snapshots = inventory.snapshots.filter { $0 >= replayedTo }
+        for offset in snapshots.reversed() where (offset <= recoveryPoint || isClean) && offset <= rebuildFrom {
             let bytes = try disk { () throws(FileError) in
                 try location.fileSystem.readAll(location.path(offset, .snapshot))
             }
-            if let state = (bytes ?? []).withUnsafeBytes({ ProducerSnapshot.decode($0) }) {
+            if let snapshot = (bytes ?? []).withUnsafeBytes({ ProducerSnapshot.decode($0) }) {
+                if let marker = snapshot.lastAbortMarker, checksumsLack(abortMarker: marker) {
+                    try rebuild(from: segments[0].baseOffset)
+                    continue
+                }
+                let state = snapshot.producers
                 // In front of a lost index, compaction may have removed the marker of a transaction that was open here.
                 if rebuildFrom < .max, offset > replayedTo, !state.openTransactions.isEmpty { continue }
                 producers = state
-                replayedTo = max(offset, replayedTo)
+                replayedTo = offset
                 return true
             }
             try remove(snapshot: offset)

@@ -101,7 +101,8 @@ extension LogSummary {
     public static func decode(_ bytes: [UInt8]) -> LogSummary? {
         bytes.withUnsafeBytes { memory in
             var cursor = ByteCursor(memory)
-            guard let epochs = try? readEpochs(&cursor), let producers = ProducerSnapshot.decode(cursor.rest) else {
+            guard let epochs = try? readEpochs(&cursor), let producers = ProducerSnapshot.decode(cursor.rest)?.producers
+            else {
                 return nil
             }
             var summary = LogSummary()

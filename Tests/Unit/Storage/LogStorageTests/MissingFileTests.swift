@@ -90,6 +90,32 @@ import Testing
         try expectWhole()
     }
 
+    @Test func anOpenLogRollsWithoutItsActiveSegment() throws {
+        try fill()
+        let lost = try lose(segments: (damaged.log.segmentCount - 1)..<damaged.log.segmentCount)
+        try onBoth { try $0.append(Batch(valueSize: 3_900), leaderEpoch: 3) }
+        try damaged.apply(.rebuild(from: lost.lowerBound))
+        #expect(damaged.log.corruptOffsets == [lost])
+        try damaged.repair(from: good)
+        try expectWhole()
+    }
+
+    @Test func aTransactionThatEndedAmongDeletedRecordsStaysEnded() throws {
+        try onBoth { harness in
+            try harness.append(Batch(valueSize: 3_000, producer: (7, 0, 0), isTransactional: true))
+            try harness.append(Batch(valueSize: 3_000))
+            try harness.end(.commit, 7)
+            try harness.append(Batch())
+            try harness.append(Batch(valueSize: 3_000))
+        }
+        damaged.log.deleteRecords(before: 3)
+        try #require(damaged.enforceRetention(now: damaged.now, highWatermark: 5)).rename()
+        try disk.removeFile(damaged.path("00000000000000000001.log"))
+        try damaged.reopen(logStartOffset: 3)
+        try damaged.repair(from: good)
+        #expect(damaged.log.activeProducers.isEmpty)
+    }
+
     @Test func aCopyRepairsAsMuchAsItHas() throws {
         try fill()
         let lost = try lose(segments: 0..<2)
@@ -109,6 +135,16 @@ import Testing
         #expect(try damaged.offsets(from: 200) == [200...200])
         #expect(damaged.log.latestLeaderEpoch == 7)
         #expect(try damaged.content("leader-epoch-checkpoint") != outdated)
+    }
+
+    @Test func leaderEpochsThatWereRebuiltAfterDamageDoNotMoveTheStart() throws {
+        try fill()
+        try damaged.replace(firstLog, with: Array(try damaged.content(firstLog).prefix(10)))
+        try disk.removeFile(damaged.path("leader-epoch-checkpoint"))
+        for _ in 0..<2 {
+            try damaged.reopen(cleanly: false, recoveryPoint: 200, isStartKnown: false)
+            #expect(damaged.log.logStartOffset == 0)
+        }
     }
 
     @Test func aLogWithoutItsEndForgetsTheProducersThere() throws {
@@ -140,6 +176,24 @@ import Testing
         #expect(damaged.log.firstUndecidedOffset(from: 0) == nil)
         #expect(damaged.log.abortedTransactions(from: 0, to: .max).map(\.firstOffset) == [1])
         #expect(try damaged.names(".rebuild").isEmpty)
+    }
+
+    @Test(arguments: [true, false], [true, false])
+    func anIndexThatIsLostWithItsChecksumIsRebuilt(isSetBack: Bool, cleanly: Bool) throws {
+        let checksums = "transaction-index-checksums"
+        var versions: [[UInt8]] = []
+        for producer: Int64 in [7, 8] {
+            try damaged.append(Batch(producer: (producer, 0, 0), isTransactional: true))
+            try damaged.end(.abort, producer)
+            try damaged.roll()
+            versions.append(try damaged.content(checksums))
+        }
+        _ = try damaged.log.close()?.perform()
+        try disk.removeFile(damaged.path(try #require(try damaged.names(".txnindex").last)))
+        try disk.removeFile(damaged.path(checksums))
+        if isSetBack { try damaged.replace(checksums, with: versions[0]) }
+        try damaged.reopen(cleanly: cleanly, closing: false, recoveryPoint: damaged.log.logEndOffset)
+        #expect(damaged.log.abortedTransactions(from: 0, to: .max).map(\.producerID) == [7, 8])
     }
 
     /// Only the damaged log has compacted a value and its tombstone away. It then loses the place of the value.
