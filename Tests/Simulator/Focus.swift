@@ -93,7 +93,9 @@ extension Focus<DamageScenario> {
     /// A replica whose leader epochs are out of date is the first candidate to lead.
     static let outdatedEpochs = Self(
         operations: [
-            DamageScenario(target: .files(suffix: "leader-epoch-checkpoint"), kinds: [.setBack], endings: [.lastLeader])
+            DamageScenario(
+                target: .files(suffix: "leader-epoch-checkpoint"), kinds: [.setBack], endings: [.lastLeader],
+                allowsCutFiles: false)
         ], workloads: [])
     /// A replica loses tombstones and markers that the others have already removed.
     static let unevenCompactions = Self(

@@ -118,15 +118,19 @@ final class DamageModelRun: TimedModelRun {
 
     private func passSome() throws { try driver.pass(.milliseconds(1 << Int64.random(in: 7...10, using: &generator))) }
 
+    private func passWithFewWrites(_ time: Interval) throws {
+        history.change { $0.isQuiet = true }
+        try driver.pass(time)
+        history.change { $0.isQuiet = false }
+    }
+
     /// The scrubber, compaction and the backup go on with the repaired copy, and must do it no harm.
     private func passQuietly() throws {
         let seconds = Int64.random(in: 60...1_800, using: &generator)
         driver.note("\(seconds) quiet seconds")
         try scrub(every: .seconds(300))
-        history.change { $0.isQuiet = true }
         history.change { $0.isPaused = false }
-        try driver.pass(.seconds(seconds))
-        history.change { $0.isQuiet = false }
+        try passWithFewWrites(.seconds(seconds))
         try site.settle(history)
         try compare()
     }
@@ -165,7 +169,8 @@ extension DamageModelRun {
         let ending = generator.any(of: scenario.endings)
         if scenario.delaysCompaction {
             try set(Self.compactionLag, to: "3600000", of: .broker(victim.node.rawValue))
-            try driver.pass(.seconds(8))
+            try driver.pass(.seconds(2))
+            try passWithFewWrites(.seconds(4))
         }
         try makeHistory(of: disk)
         let startOrder = try end(victim, ending)
@@ -183,13 +188,17 @@ extension DamageModelRun {
             try member.start()
             // Together, the starts take less time than an election waits.
             let isLate = member !== startOrder.last && generator.chance(0.3)
-            try isLate ? driver.pass(.seconds(12)) : passSome()
+            try passSome()
+            if isLate { try passWithFewWrites(.seconds(11)) }
         }
         if isRead { try readDuringRepair(from: victim) }
         try administer()
         try passSome()
         try site.settle(history)
         try awaitWholeDisks()
+        if !scenario.allowsCutFiles, let path = try disk.cutFiles().first {
+            throw ModelFailure("repair: broker \(victim.id) has truncated intact records: \(path)")
+        }
         site.excuse(nil)
         try compare()
         if ending == .keepsRunning {
@@ -294,7 +303,8 @@ extension DamageModelRun {
 // MARK: - Checks
 
 extension DamageModelRun {
-    private func isCompacted(_ partition: TopicPartition) -> Bool { partition.topic == site.topics.compacted }
+    /// The internal topics are compacted too.
+    private func isCompacted(_ partition: TopicPartition) -> Bool { partition.topic != site.topics.retained }
 
     /// Reads the victim's replicas that count as in sync. They may fail, but must not skip or serve anything wrongly.
     private func readDuringRepair(from victim: ClusterMember) throws {

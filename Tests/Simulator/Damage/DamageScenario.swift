@@ -32,6 +32,8 @@ struct DamageScenario: Sendable {
     var endings = Ending.restarts
     /// Whether the broker stops compacting some time before the damage, while the others go on.
     var delaysCompaction = false
+    /// Whether the broker may move records to `.cut` files. A derived file that can be rebuilt is no reason for that.
+    var allowsCutFiles = true
 
     static let general = [
         Self(target: .files()),

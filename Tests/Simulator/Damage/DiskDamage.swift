@@ -53,12 +53,19 @@ final class DiskDamage {
         case .objects: preconditionFailure("a disk has no objects")
         }
         var descriptions: [String: String] = [:]
-        for path in chosen {
+        // A directory that has lost both may belong to another cluster, so a broker refuses it.
+        let identity = "\(ClusterMember.directory)/meta.properties"
+        for path in chosen where path != "\(identity).copy" || !chosen.contains(identity) {
             let (content, description) = kind.apply(to: present[path] ?? [], older: older[path], using: &generator)
             if let content { try write(content, to: path) } else { try member.disk.removeFile(path) }
             descriptions[path] = description
         }
         return descriptions
+    }
+
+    /// The paths of the files in which the broker keeps truncated records.
+    func cutFiles() throws -> [String] {
+        try readFiles(below: ClusterMember.directory).keys.filter { $0.hasSuffix(".cut") }.sorted()
     }
 
     private func readFiles(below directory: String) throws -> Files {
