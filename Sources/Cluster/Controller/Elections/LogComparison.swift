@@ -87,7 +87,10 @@ struct LogComparison {
         if PlantedBug.shorterLogElected.isOn, hasEligible {
             return candidates.filter(\.isEligible).min { $0.log.endOffset < $1.log.endOffset }
         }
-        let brokers = LogElection(candidates.filter { !hasEligible || !isOutdated($0.broker) }).winners
+        let current = candidates.filter { !hasEligible || !isOutdated($0.broker) }
+        // No checksum covers the epoch of a batch. One that the partition has not reached is damage, and would always win.
+        let plausible = current.filter { $0.log.lastEpoch <= state.leaderEpoch }
+        let brokers = LogElection(plausible.contains(where: \.isEligible) ? plausible : current).winners
         let best = candidates.filter { brokers.contains($0.broker) }
         return best.first(where: \.isEligible) ?? best.first { $0.broker == state.lastKnownLeader } ?? best.first
     }

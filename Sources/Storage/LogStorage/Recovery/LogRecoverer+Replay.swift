@@ -202,7 +202,10 @@ extension LogRecoverer {
                     // A flipped bit could turn an abort into a commit.
                     guard try walker.isChecksumValid(header) else { throw walker.damaged }
                 }
-                if let last { try applyBatch(last.header, at: last.position, file, index) }
+                if let last {
+                    try checkEpoch(of: last, in: index, against: header)
+                    try applyBatch(last.header, at: last.position, file, index)
+                }
                 last = (header, walker.batchPosition)
             }
             // If the segment seems to end too early, the last offset of its last batch may be damaged.
@@ -215,7 +218,24 @@ extension LogRecoverer {
             if let last, last.position < damaged { try applyBatch(last.header, at: last.position, file, index) }
             throw .damaged(position: damaged, expectedOffset: expected)
         }
-        if let last { try applyBatch(last.header, at: last.position, file, index) }
+        guard let last else { return }
+        if storedEpochs.entries.isEmpty, index + 1 < segments.count, let next = try firstHeader(index + 1) {
+            try checkEpoch(of: last, in: index, against: next)
+        }
+        try applyBatch(last.header, at: last.position, file, index)
+    }
+
+    /// While the leader epochs are rebuilt, throws `damaged` for a durable batch with a higher epoch than both its neighbours.
+    /// All later batches would contradict that epoch, and it could win an election.
+    private func checkEpoch(
+        of batch: (header: RecordBatchHeader, position: Int64), in index: Int, against next: RecordBatchHeader
+    ) throws(ReadFailure) {
+        guard storedEpochs.entries.isEmpty, batch.header.nextOffset < recoveryPoint else { return }
+        let nextEpoch = LeaderEpoch(next.partitionLeaderEpoch)
+        guard nextEpoch >= epochs.latest?.epoch ?? 0, nextEpoch < LeaderEpoch(batch.header.partitionLeaderEpoch) else {
+            return
+        }
+        throw .damaged(position: batch.position, expectedOffset: segments[index].nextOffset)
     }
 
     private mutating func applyBatch(

@@ -75,6 +75,9 @@ import Testing
             testDescription: "the older epoch is committed", minimum: 2,
             logs: [TestLog(end: 9, epochs: [0: 0, 1: 5]), TestLog(end: 6, highWatermark: 6)], leader: 2),
         Case(
+            testDescription: "a flipped bit has raised an epoch", minimum: 2,
+            logs: [TestLog(end: 6, highWatermark: 6, epochs: [0: 0, 64: 5]), TestLog(end: 9)], leader: 2),
+        Case(
             testDescription: "one of two equal logs is damaged",
             logs: [TestLog(end: 9, damageEnd: 3), TestLog(end: 9)], leader: 2),
         Case(

@@ -147,6 +147,20 @@ import Testing
         }
     }
 
+    @Test(arguments: [true, false]) func aDamagedEpochDoesNotGetIntoRebuiltLeaderEpochs(endsSegment: Bool) throws {
+        try fill()
+        var bytes = try damaged.content(firstLog)
+        let positions = try bytes.withUnsafeBytes(batchPositions)
+        let lowestByteOfEpoch = 15
+        bytes[positions[endsSegment ? positions.count - 1 : 3] + lowestByteOfEpoch] ^= 0x40
+        try damaged.replace(firstLog, with: bytes)
+        try disk.removeFile(damaged.path("leader-epoch-checkpoint"))
+        try damaged.reopen(cleanly: false, recoveryPoint: 200)
+        #expect(damaged.log.latestLeaderEpoch == 3)
+        try damaged.repair(from: good)
+        try expectWhole()
+    }
+
     @Test func aLogWithoutItsEndForgetsTheProducersThere() throws {
         try fill()
         try damaged.append(Batch(producer: (7, 0, 0), isTransactional: true), leaderEpoch: 3)
