@@ -41,6 +41,16 @@ def test_corrupt_records_of_a_leader_are_repaired_from_a_follower(cluster):
     cluster.heal()
 
 
+@pytest.mark.nightly
+def test_a_quota_for_all_clients_does_not_hold_up_a_repair(cluster):
+    cluster.call("quota", "set", "--default-client-id", "consumer_byte_rate=1")
+    segment = cluster.brokers[1].data / SEGMENT
+    with open(segment, "r+b") as file:
+        file.seek(70)
+        file.write(b"damage")
+    assert "repaired: broker 2, t-0" in cluster.call("cluster", "verify")
+
+
 def test_a_new_coordinator_does_not_believe_an_offset_that_has_changed_on_its_disk(cluster):
     cluster.call("consume", "t", "--group", "g", "--from", "beginning", "--until-end", "--format", "{offset}")
     call(cluster.brokers[0], "cluster", "move", "__consumer_offsets:3", "--to", "1,2,3")

@@ -13,6 +13,9 @@ import MartletRuntime
 /// and the last fetched epoch; 13 topic IDs; 15 the replica's state; 16 node endpoints; 17 the directory ID; 18 the
 /// replica's high watermark.
 enum FetchHandler {
+    /// Kafka's id for a reader that is neither a consumer nor a follower. Brokers use it to read each other's committed records.
+    static let debuggingReplicaID: Int32 = -2
+
     static func handle(_ context: RequestContext) throws {
         let limit = context.limits.partitions
         let view = try FetchRequestView(
@@ -49,7 +52,7 @@ enum FetchHandler {
         if isFollower, context.image.brokers[NodeID(parameters.replicaId)] != nil {
             manager.followers[NodeID(parameters.replicaId)] = now
         }
-        if context.session.usage.meter != nil, isOfRegistry(targets, parameters: parameters, context: context) {
+        if context.session.usage.meter != nil, isExemptFromQuotas(targets, parameters: parameters, context: context) {
             context.session.usage.exempt()
         }
 
@@ -109,11 +112,12 @@ enum FetchHandler {
         return bytes
     }
 
-    /// Whether this is how other brokers read the schemas, which a quota for all clients must not hold up.
-    private static func isOfRegistry(
+    /// Whether this is how other brokers repair a log or read the schemas, which a quota for all clients must not hold up.
+    private static func isExemptFromQuotas(
         _ targets: [FetchTarget], parameters: FetchParameters, context: RequestContext
     ) -> Bool {
         guard parameters.sessionEpoch < 0, targets.count == 1 else { return false }
+        if parameters.replicaId == debuggingReplicaID, context.sees(.clusterAction, on: .cluster) { return true }
         return targets[0].key.topicID == context.topics[TopicName.schemas]?.id
     }
 

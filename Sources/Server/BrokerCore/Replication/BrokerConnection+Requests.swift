@@ -43,12 +43,14 @@ extension BrokerConnection {
                 complete: { completion($0.flatMap(decode)) }))
     }
 
-    /// Fetches what one partition has now, as a consumer. Without a response the header has NETWORK_EXCEPTION.
+    /// Fetches what one partition has now, as a consumer to which no quota applies. Without a response the header has
+    /// NETWORK_EXCEPTION.
     package func fetch(
         _ key: TopicIDPartition, wanted: FetchPartition, deadline: MonotonicTime,
         completion: @escaping (FetchResponsePartition, _ batches: [UInt8]) -> Void
     ) {
-        let query = FetchQuery(partitions: [(key, wanted)])
+        var query = FetchQuery(partitions: [(key, wanted)])
+        query.parameters.replicaId = FetchHandler.debuggingReplicaID
         let request = query.request(deadline: deadline) { result in
             guard let row = BrokerConnection.firstPartition(in: result) else {
                 completion(FetchResponsePartition(index: key.partition, errorCode: .networkException), [])
