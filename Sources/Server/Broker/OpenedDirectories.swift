@@ -42,7 +42,9 @@ struct OpenedDirectories: Sendable {
             throw StartupError(.environment, "\(error)\(advice(on: error))")
         }
         guard !opened.isEmpty else { throw StartupError(.configuration, "log.dirs names no directory") }
-        return OpenedDirectories(all: paths.compactMap { path in opened.first { $0.path == path } })
+        var all = paths.compactMap { path in opened.first { $0.path == path } }
+        BrokerDirectory.markOutdatedCopies(in: &all, fileSystem)
+        return OpenedDirectories(all: all)
     }
 
     private static func advice(on error: any Error) -> String {

@@ -120,3 +120,22 @@ def test_lost_log_directory_is_reported_by_partition_when_given_up(make_broker):
     broker.settings["martlet.log.dirs.accept.lost"] = "true"
     broker.start()
     assert sorted(re.findall(r"ERROR.*starts empty.*partition=(\S+)", broker.log_text())) == lost
+
+
+@pytest.mark.parametrize("order", ["{old},{new}", "{new},{old}"])
+def test_a_log_directory_that_returns_does_not_displace_a_newer_log(make_broker, order):
+    broker = make_broker()
+    old, new = broker.directory / "old", broker.directory / "new"
+    broker.data = new
+    broker.start()
+    fill(broker, "t", 5)
+    assert broker.stop() == 0
+    shutil.copytree(new / "t-0", broker.directory / "t-0")
+    broker.data = order.format(old=old, new=new)
+    broker.start()
+    clients.Confluent().produce(broker, "t", 0, "none", range(5, 10), clients.Progress())
+    broker.kill()
+    shutil.move(broker.directory / "t-0", old)
+    broker.start()
+    assert numbers_in(broker, "t") == list(range(10))
+    assert list(old.glob("t-0.*-stray"))

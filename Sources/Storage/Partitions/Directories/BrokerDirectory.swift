@@ -24,6 +24,8 @@ public struct BrokerDirectory: Sendable {
     public let partitions: [TopicPartition: UUID?]
     /// Partitions of another log directory that were on their way here when the last run ended.
     public let arriving: Set<TopicPartition>
+    /// Those of `partitions` of which another log directory has a better copy.
+    var outdated: Set<TopicPartition> = []
 
     public var path: String { directory.path }
     public var id: UUID { directory.id }
@@ -52,7 +54,7 @@ public struct BrokerDirectory: Sendable {
     ///
     /// - Throws: if the partition's files cannot be read.
     public func hasLog(of id: TopicPartition, _ fileSystem: any FileSystem) throws(FileError) -> Bool {
-        guard partitions[id] != nil else { return false }
+        guard partitions[id] != nil, !outdated.contains(id) else { return false }
         // After a crash the high watermark may be ahead of what was synced.
         let highWatermark = directory.wasCleanShutdown ? highWatermarks[id] ?? 0 : 0
         let durableEnd = max(recoveryPoints[id] ?? 0, highWatermark)

@@ -46,7 +46,7 @@ public struct PartitionEnvironment: Sendable {
     /// The log directory that had the partition of this topic at the start; else one that had a partition of its name
     /// and does not say of which topic, which is taken for this topic's.
     func directory(of id: TopicPartition, topicID: UUID) -> DirectoryIndex? {
-        let found = directories.map { $0.partitions[id] }
+        let found: [UUID??] = directories.map { $0.outdated.contains(id) ? .none : $0.partitions[id] }
         let index = found.firstIndex { $0 == .some(topicID) } ?? found.firstIndex { $0 == .some(.none) }
         return index.map { DirectoryIndex($0) }
     }

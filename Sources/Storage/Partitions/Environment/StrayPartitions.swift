@@ -6,7 +6,7 @@ public import MartletMetadata
 extension PartitionEnvironment {
     /// Compares what the log directories have with the metadata. Directories of partitions that are not here any more,
     /// as their topic was deleted or they were moved away while the broker was stopped, are put aside, and so is the
-    /// second of two of one partition, which the end of a move leaves alike when the process dies then.
+    /// outdated one of two copies of a partition. Of equal copies, which a crash at the end of a move leaves, the first stays.
     ///
     /// - Returns: for each log directory its partitions, by the topics that they belong to.
     public func putStraysAside(_ image: ClusterImage, of node: NodeID) -> [[TopicPartition: UUID]] {
@@ -29,7 +29,9 @@ extension PartitionEnvironment {
                         continue
                     }
                     log.warning(
-                        "a partition is not on this broker any more: its directory was put aside",
+                        directory.outdated.contains(id)
+                            ? "another log directory has a newer copy of a partition: this one was put aside"
+                            : "a partition is not on this broker any more: its directory was put aside",
                         metadata: ["partition": "\(id)", "directory": "\(directory.path)"])
                 } catch {
                     log.warning(
