@@ -3,7 +3,7 @@ import MartletKafkaClientCore
 
 /// What commands say about partitions without a leader.
 package enum OfflinePartitions {
-    /// - Parameter awaited: the brokers of which any one can lead the partition.
+    /// - Parameter awaited: the brokers that its election waits for.
     package static func state(_ partition: TopicPartition, awaited: [Int32]) -> String {
         awaited.isEmpty
             ? "\(partition) has no replica that is known to have all records"
@@ -15,7 +15,7 @@ package enum OfflinePartitions {
     /// - Parameter hint: completes a command line.
     package static func wayOut(topic: String, hint: (String) -> String = { $0 }) -> [String] {
         [
-            "stop the brokers whose replica is empty or worse than another",
+            "start all brokers that you can; below format level 2, stop those whose replica is worse than another",
             hint("martlet config set --topic \(topic) unclean.leader.election.enable=true"),
             "when there is a leader: " + hint("martlet config unset --topic \(topic) unclean.leader.election.enable"),
         ]

@@ -71,7 +71,7 @@ extension TopicAdmin {
         client.offsets(of: partitions, at: position, isolationLevel: isolationLevel, completion: completion)
     }
 
-    /// Asks which brokers the partitions without a leader wait for. Any one of them leads when it is back; an empty list
+    /// Asks which brokers the partitions without a leader wait for, to lead or to have their logs compared. An empty list
     /// means that no replica is known to have all records.
     ///
     /// - Parameter completion: gets nothing if the broker does not tell.
@@ -79,13 +79,20 @@ extension TopicAdmin {
         describePartitions(of: topics) { result in
             var awaited: [TopicPartition: [Int32]] = [:]
             for (partition, row) in (try? result.get()) ?? [:] where row.leaderId < 0 {
-                let complete = row.isrNodes + (row.eligibleLeaderReplicas ?? [])
-                // A last leader that runs and is not elected has lost its records.
-                let last = (row.lastKnownElr ?? []).filter(row.offlineReplicas.contains)
-                awaited[partition] = (complete.isEmpty ? last : complete).sorted()
+                awaited[partition] = Self.brokers(awaitedBy: row).sorted()
             }
             completion(awaited)
         }
+    }
+
+    private static func brokers(awaitedBy row: DescribedPartition) -> [Int32] {
+        let offline = row.offlineReplicas
+        let complete = row.isrNodes + (row.eligibleLeaderReplicas ?? [])
+        // A last leader that runs and is not elected has lost its records.
+        if complete.isEmpty { return (row.lastKnownElr ?? []).filter(offline.contains) }
+        if complete.contains(where: offline.contains) { return complete.filter(offline.contains) }
+        // An eligible replica runs, and its election waits for the logs of the others.
+        return offline.isEmpty ? complete : offline
     }
 
     /// Describes all partitions of some topics, with their eligible leader replicas (KIP-966). A topic that is missing, or
