@@ -227,11 +227,18 @@ extension BrokerRegistration {
 extension ClusterImage {
     /// The partitions with a replica on a broker that it cannot fetch from another one, sorted.
     ///
+    /// An eligible replica counts as the leader while logs are compared. Otherwise its election would wait for this broker, and this
+    /// broker for the election.
+    ///
     /// - Parameter isRunning: whether a leader can be fetched from.
     public func partitions(of id: NodeID, notLedBy isRunning: (NodeID) -> Bool) -> [TopicPartition] {
         topics.all.flatMap { topic in
             topic.partitions.enumerated()
-                .filter { _, state in state.replicas.contains(id) && (state.leader == id || !isRunning(state.leader)) }
+                .filter { _, state in
+                    let eligible = state.inSyncReplicas + state.eligibleLeaderReplicas
+                    let sources = awaitsComparison(state) ? eligible : [state.leader]
+                    return state.replicas.contains(id) && !sources.contains { $0 != id && isRunning($0) }
+                }
                 .map { TopicPartition(topic: topic.name, partition: Int32($0.offset)) }
         }.sorted()
     }

@@ -47,9 +47,20 @@ def test_a_disk_that_was_set_back_waits_for_the_others(cluster):
     first.start()
     wait_until(lambda: "elections wait for further replicas" in first.log_text())
     assert "absent replicas: t-0 (broker 2 and 3)" in run(first, "doctor").stdout
+    assert "t-0 waits for broker 2 or 3" in run(first, "topic", "describe", "t").stdout
     cluster.start(others)
     cluster.heal()
     expect(cluster, range(200))
+
+
+@pytest.mark.nightly
+def test_a_broker_with_a_new_disk_and_an_election_do_not_wait_for_each_other(cluster):
+    cluster.call("config", "set", "--topic", "t", "min.insync.replicas=2")
+    assert [broker.stop() for broker in reversed(cluster.brokers)] == [0, 0, 0]
+    shutil.rmtree(cluster.brokers[0].data)
+    cluster.start(cluster.brokers)
+    cluster.heal()
+    expect(cluster, range(100))
 
 
 @pytest.mark.nightly
