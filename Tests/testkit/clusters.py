@@ -1,6 +1,7 @@
 """Three brokers over an etcd, each a process of its own."""
 
 import contextlib
+import json
 import os
 import shutil
 import signal
@@ -56,6 +57,12 @@ class Etcd:
         with contextlib.suppress(OSError), opener.open(f"{self.url}/health", timeout=5) as response:
             return b'"true"' in response.read()
         return False
+
+    def revision(self):
+        """Rises with each write."""
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(f"{self.url}/v3/maintenance/status", b"{}", timeout=60) as response:
+            return int(json.load(response)["header"]["revision"])
 
     def __enter__(self):
         with open(self.log, "ab") as log:

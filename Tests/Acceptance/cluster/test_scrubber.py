@@ -235,3 +235,11 @@ def test_a_pass_keeps_its_place_over_a_restart(tmp_path):
         broker.stop()
         broker.start()
         assert wait_until(lambda: status()["checkedReplicas"]) == checked
+
+
+@pytest.mark.nightly
+def test_many_verified_moves_end_together(cluster):
+    cluster.call("topic", "create", "wide", "--partitions", "200")
+    before = cluster.etcd.revision()
+    cluster.call("cluster", "move", "wide", "--to", "1,2")
+    assert cluster.etcd.revision() - before < 100

@@ -27,6 +27,9 @@ final class ReassignmentVerifier {
     private var checks: [TopicIDPartition: ReplicaScrub] = [:]
     private var queue: Deque<ReplicaScrub> = []
     private var reading: ReplicaScrub?
+    /// The reassignments that the next decision completes.
+    private var verified: [(check: ReplicaScrub, partitionEpoch: Int32)] = []
+    private var isCompleting = false
     private var log = LimitedLogger(Logger(label: "scrubber"), limit: 1)
 
     init(
@@ -138,12 +141,32 @@ final class ReassignmentVerifier {
         }
     }
 
+    // MARK: Completing
+
     private func complete(_ check: ReplicaScrub, partitionEpoch: Int32) {
-        controllerChannel.decide { [key = check.key] controller, _ in
-            controller.completeVerifiedReassignment(of: key, partitionEpoch: partitionEpoch)
+        verified.append((check, partitionEpoch))
+        completeVerified()
+    }
+
+    /// Makes one decision at a time. With one for each partition, a failover would wait behind thousands of them.
+    private func completeVerified() {
+        guard !isCompleting else { return }
+        let batch = exchange(&verified, with: []).filter { isCurrent($0.check) }
+        guard !batch.isEmpty else { return }
+        isCompleting = true
+        let partitions = batch.map { (key: $0.check.key, epoch: $0.partitionEpoch) }
+        controllerChannel.decide { controller, _ in
+            let records = partitions.flatMap {
+                controller.completeVerifiedReassignment(of: $0.key, partitionEpoch: $0.epoch).records
+            }
+            return ControllerResult(records: records, reply: ())
         } completion: { [self] (_: Void?, _) in
-            // This does nothing if the reassignment has ended.
-            judge(check, after: Self.shortPause)
+            replicas.loop.schedule(after: Self.shortPause) { [self] in
+                isCompleting = false
+                completeVerified()
+                // This does nothing for the reassignments that have ended.
+                for entry in batch { judge(entry.check) }
+            }
         }
     }
 }
