@@ -27,9 +27,10 @@ extension Segment {
     /// A file of another size may be an older version, and only recovery can tell. The log's own file counts as missing: ENOENT.
     private mutating func checkSize(_ location: LogLocation) throws(ReadFailure) {
         guard isSealed, !needsSealing else { return }
+        let file = try openLog(location)
         let fileSize: Int64
         do {
-            fileSize = try openFile(location).size()
+            fileSize = try file.size()
         } catch {
             throw .file(error)
         }

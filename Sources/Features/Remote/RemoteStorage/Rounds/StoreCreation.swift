@@ -34,8 +34,12 @@ struct StoreCreation {
         parts.metadata.decide { controller in
             controller.startBackup(in: store)
         } completion: { isStarted in
-            guard isStarted == true else { return completion(.failure(.metadataNotStored)) }
-            completion(.success(store.id))
+            guard let isStarted else { return completion(.failure(.metadataNotStored)) }
+            if isStarted { return completion(.success(store.id)) }
+            // A second identity would make every command ask which store is meant.
+            parts.bucket.deleteWithDuplicates([BucketLayout.identity(of: store.id)]) { _ in
+                completion(.failure(.metadataNotStored))
+            }
         }
     }
 }
