@@ -4,8 +4,8 @@ import re
 import shutil
 
 import pytest
-from confluent_kafka import TopicPartition
-from confluent_kafka.admin import AdminClient
+from confluent_kafka import Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
 
 from testkit import brokers
 from testkit.cli import call
@@ -49,6 +49,40 @@ def test_a_quota_for_all_clients_does_not_hold_up_a_repair(cluster):
         file.seek(70)
         file.write(b"damage")
     assert "repaired: broker 2, t-0" in cluster.call("cluster", "verify")
+
+
+@pytest.mark.nightly
+def test_a_follower_that_lags_behind_compaction_repairs_its_leader(cluster):
+    leader, follower, _ = cluster.brokers
+    cluster.call("config", "set", "--broker", "default", "log.cleaner.backoff.ms=100")
+    settings = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0, "segment.ms": 100}
+    settings["min.insync.replicas"] = 1
+    admin = AdminClient({"bootstrap.servers": cluster.address})
+    admin.create_topics([NewTopic("state", 1, replica_assignment=[[1, 2]], config=settings)])["state"].result()
+    producer = Producer({"bootstrap.servers": cluster.address, "linger.ms": 1000})
+    segment = leader.data / "state-0/00000000000000000000.log"
+
+    def put(**values):
+        for key, value in values.items():
+            producer.produce("state", key=key, value=value)
+        assert producer.flush(30) == 0
+
+    def compact():
+        put(changed="newest")
+        stored = segment.read_bytes()
+        return b"later" in stored and b"older" not in stored
+
+    put(kept="only once", changed="oldest")
+    follower.stop()
+    put(added="later", changed="older")
+    wait_until(compact)
+    leader.stop()
+    segment.write_bytes(segment.read_bytes().replace(b"only once", b"corrupted"))
+    cluster.start([leader, follower])
+    cluster.heal()
+    read = cluster.call("consume", "state", "--from", "beginning", "--until-end", "--format", "{key}={value}")
+    latest = dict(line.split("=") for line in read.splitlines())
+    assert latest == {"kept": "only once", "added": "later", "changed": "newest"}
 
 
 def test_a_new_coordinator_does_not_believe_an_offset_that_has_changed_on_its_disk(cluster):

@@ -109,7 +109,9 @@ public final class Log {
     public var isCompacted: Bool { configuration.cleanupPolicy.contains(.compact) || hasGaps || compactedEnd > 0 }
 
     /// This replica's compaction may have removed records before this offset. Unlike `cleanedOffset`, it includes an interrupted pass.
-    var compactedEnd: Int64 { max(cleanedOffset, segments.segments.last { $0.version != .original }?.nextOffset ?? 0) }
+    public var compactedEnd: Int64 {
+        max(cleanedOffset, segments.segments.last { $0.version != .original }?.nextOffset ?? 0)
+    }
 
     /// Offsets whose records are lost to damage on the disk, as far as reads have met it since the log was opened.
     public var corruptOffsets: [Range<Int64>] {

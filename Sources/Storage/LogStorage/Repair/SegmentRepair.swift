@@ -16,7 +16,7 @@ public struct SegmentRepair: Sendable {
         case complete
         /// The other copy has no batch that fits.
         case failed
-        /// One of the copies has compacted the range further than the other. See `widened(upTo:in:)`.
+        /// One of the copies has compacted the range further than the other. See `widened(upTo:at:in:)`.
         case compactedDifferently
     }
 
@@ -96,19 +96,25 @@ public struct SegmentRepair: Sendable {
     /// The offsets whose old bytes are not kept.
     var replacedOffsets: Range<Int64> { start.end..<end.end }
 
-    /// A repair that has not begun, and replaces the log from its start up to `cut`, or up to the end of the damage if that is
-    /// later. nil if this log is compacted beyond that, or has changed.
+    /// A repair that has not begun, and replaces the log from its start up to `offset`, or up to the end of the damage if that
+    /// is later. nil if the log has changed.
     ///
     /// A range of a compacted log fits only the copy that it comes from. Otherwise:
     ///
     /// 1. This replica has removed a value at offset 5, and later its tombstone at offset 50. The other one has both.
     /// 2. The offsets 0 to 9 are repaired. The value is back, and nothing deletes it.
-    public func widened(upTo cut: LogCut, in log: Log) -> SegmentRepair? {
-        guard log.generation == generation, max(cut.end, end.end) >= log.compactedEnd else { return nil }
-        guard var repair = SegmentRepair(log, at: firstOffset) else { return nil }
+    ///
+    /// - Parameters:
+    ///   - offset: where a batch of the other copy ends. This log must have removed no later tombstone or marker.
+    ///   - cut: the place of that offset in this log.
+    public func widened(upTo offset: Int64, at cut: LogCut, in log: Log) -> SegmentRepair? {
+        guard log.generation == generation, var repair = SegmentRepair(log, at: firstOffset) else { return nil }
         repair.extendToStart(of: log)
-        if cut.end > end.end, let index = log.segments.index(of: cut.segment) {
-            repair.end = cut
+        if offset > end.end, let index = log.segments.index(of: cut.segment) {
+            // The cut lies before such a damaged range, which therefore has to be repaired first.
+            let endsInDamage = log.corruptOffsets.contains { $0.upperBound > cut.end && $0.lowerBound < offset }
+            guard !endsInDamage else { return nil }
+            repair.end = LogCut(end: offset, segment: cut.segment, position: cut.position)
             repair.knownSize = max(log.storedSize(of: log.segments.segments[index]), cut.position)
         }
         return repair

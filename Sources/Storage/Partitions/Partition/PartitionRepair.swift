@@ -28,6 +28,8 @@ public struct RepairSource {
     /// The broker of the replica; nil for the bucket.
     let broker: NodeID?
     let fetch: Fetch
+    /// Whether it may repair a log that is compacted beyond this copy's end.
+    var mayLag = false
 
     public init(broker: NodeID?, fetch: @escaping Fetch) {
         self.broker = broker
@@ -40,6 +42,9 @@ public struct RepairSource {
 /// Repairs a partition's log from the other copies. The broker decides when, and connects to the other replicas.
 public struct PartitionRepair {
     private static let rememberedRanges = 10
+    /// After this many failed attempts, a lagging replica may repair a compacted log. That log has kept the tombstones which the
+    /// replica lacks, unless the replica was set back. A complete copy is therefore the safer one.
+    private static let attemptsWithCompleteCopies = 5
 
     let hosted: HostedPartition
 
@@ -106,6 +111,7 @@ public struct PartitionRepair {
         let damaged = log.corruptOffsets
         guard !damaged.isEmpty else { return restoreSummary(completion: completion) }
         var sources = replicas
+        for index in sources.indices { sources[index].mayLag = failures >= Self.attemptsWithCompleteCopies }
         if let bucket { sources.append(bucket) }
         repairRange(at: damaged[failures % damaged.count].lowerBound, from: sources[...], completion: completion)
     }
@@ -195,8 +201,10 @@ public struct PartitionRepair {
     private func widen(
         _ repair: SegmentRepair, upTo sourceEnd: Int64, from source: RepairSource, completion: @escaping (Bool) -> Void
     ) {
-        hosted.runQuery(log.cut(before: min(sourceEnd, log.writtenOffset))) { result in
-            guard let cut = try? result.get(), let widened = repair.widened(upTo: cut, in: log) else {
+        let end = min(sourceEnd, log.writtenOffset)
+        guard end >= log.compactedEnd || source.mayLag else { return completion(false) }
+        hosted.runQuery(log.cut(before: end)) { result in
+            guard let cut = try? result.get(), let widened = repair.widened(upTo: end, at: cut, in: log) else {
                 return completion(false)
             }
             fetch(for: widened, from: source, completion: completion)

@@ -132,7 +132,7 @@ extension LogHarness {
             try #require(progress != .failed)
             if progress == .complete { return try apply(.segments(repair)) }
             if progress == .compactedDifferently {
-                repair = try #require(repair.widened(upTo: settle(log.cut(before: sourceEnd)), in: log))
+                repair = try #require(repair.widened(upTo: sourceEnd, at: settle(log.cut(before: sourceEnd)), in: log))
             }
         }
     }
