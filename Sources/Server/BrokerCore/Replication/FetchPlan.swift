@@ -341,7 +341,9 @@ extension FetchPlan {
         guard partitions[key]?.state == .aligning else { return .nothing }
         // The leader has deleted the records that the follower needs next.
         if start > position.offset { return .restart(at: start) }
-        return truncate(key, to: end, position: position, at: now)
+        // No checksum covers the epoch of a batch. The leader cannot compare one that the partition has not reached.
+        let hasDamagedEpoch = position.lastEpoch > position.leaderEpoch
+        return truncate(key, to: hasDamagedEpoch ? min(end, position.offset - 1) : end, position: position, at: now)
     }
 
     /// Resumes a partition whose log has stored its records or has been truncated; after a backoff if that failed.

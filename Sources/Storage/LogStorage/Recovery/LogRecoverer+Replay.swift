@@ -199,6 +199,9 @@ extension LogRecoverer {
         var last: (header: RecordBatchHeader, position: Int64)?
         do throws(ReadFailure) {
             while let header = try walker.next() {
+                if let last, hasRaisedEpoch(last.header, before: header), try walker.isChecksumValid(header) {
+                    throw ReadFailure.damaged(position: last.position, expectedOffset: segments[index].nextOffset)
+                }
                 // After a clean stop no batch ends behind the recovery point.
                 guard isEpochRight(header, behind: last?.header),
                     !isClean || header.nextOffset <= min(gapLimit, offsetLimit)
@@ -217,10 +220,7 @@ extension LogRecoverer {
                     // A flipped bit could turn an abort into a commit.
                     guard try walker.isChecksumValid(header) else { throw walker.damaged }
                 }
-                if let last {
-                    try checkEpoch(of: last, in: index, against: header)
-                    try applyBatch(last.header, at: last.position, file, index)
-                }
+                if let last { try applyBatch(last.header, at: last.position, file, index) }
                 last = (header, walker.batchPosition)
             }
             // If the segment seems to end too early, the last offset of its last batch may be damaged.
@@ -234,23 +234,25 @@ extension LogRecoverer {
             throw .damaged(position: damaged, expectedOffset: expected)
         }
         guard let last else { return }
-        if storedEpochs.entries.isEmpty, index + 1 < segments.count, let next = try firstHeader(index + 1) {
-            try checkEpoch(of: last, in: index, against: next)
+        if index + 1 < segments.count, !isEpochStored(of: last.header), let next = try firstHeader(index + 1),
+            hasRaisedEpoch(last.header, before: next)
+        {
+            throw .damaged(position: last.position, expectedOffset: segments[index].nextOffset)
         }
         try applyBatch(last.header, at: last.position, file, index)
     }
 
-    /// While the leader epochs are rebuilt, throws `damaged` for a durable batch with a higher epoch than both its neighbours.
-    /// All later batches would contradict that epoch, and it could win an election.
-    private func checkEpoch(
-        of batch: (header: RecordBatchHeader, position: Int64), in index: Int, against next: RecordBatchHeader
-    ) throws(ReadFailure) {
-        guard storedEpochs.entries.isEmpty, batch.header.nextOffset < recoveryPoint else { return }
-        let nextEpoch = LeaderEpoch(next.partitionLeaderEpoch)
-        guard nextEpoch >= epochs.latest?.epoch ?? 0, nextEpoch < LeaderEpoch(batch.header.partitionLeaderEpoch) else {
-            return
-        }
-        throw .damaged(position: batch.position, expectedOffset: segments[index].nextOffset)
+    /// Whether a batch has a higher epoch than both its neighbours, which no file confirms. If that were believed:
+    ///
+    /// 1. The next batch contradicts it, and the log is truncated there.
+    /// 2. The short log wins an election by its epoch, and the complete replicas truncate theirs.
+    private func hasRaisedEpoch(_ header: RecordBatchHeader, before next: RecordBatchHeader) -> Bool {
+        guard header.partitionLeaderEpoch > next.partitionLeaderEpoch, !isEpochStored(of: header) else { return false }
+        return LeaderEpoch(next.partitionLeaderEpoch) >= epochs.epoch(at: header.lastOffset) ?? 0
+    }
+
+    private func isEpochStored(of header: RecordBatchHeader) -> Bool {
+        storedEpochs.epoch(at: header.lastOffset) == LeaderEpoch(header.partitionLeaderEpoch)
     }
 
     private mutating func applyBatch(

@@ -170,6 +170,16 @@ import Testing
         try expectWhole()
     }
 
+    @Test func aDamagedEpochAfterTheRecoveryPointIsNotTheLogsLast() throws {
+        try fill()
+        var bytes = try damaged.content(firstLog)
+        let lowestByteOfEpoch = 15
+        bytes[try bytes.withUnsafeBytes(batchPositions)[3] + lowestByteOfEpoch] ^= 0x40
+        try damaged.replace(firstLog, with: bytes)
+        try damaged.reopen(cleanly: false, recoveryPoint: 0)
+        #expect(damaged.log.latestLeaderEpoch == good.log.leaderEpoch(at: damaged.log.logEndOffset - 1))
+    }
+
     @Test func aLogWithoutItsEndForgetsTheProducersThere() throws {
         try fill()
         try damaged.append(Batch(producer: (7, 0, 0), isTransactional: true), leaderEpoch: 3)

@@ -217,6 +217,16 @@ import Testing
                 == expected)
     }
 
+    @Test func aLastBatchWithAnImpossibleEpochIsFetchedAgain() throws {
+        var follower = follower(1)
+        _ = try follower.query()
+        follower.plan.handleResponse(sessionID: 7, at: follower.now)
+        #expect(follower.judge(key(0), .offsetOutOfRange) == .compareOffsets)
+        let position = FollowPosition(offset: 100, lastEpoch: 69, leaderEpoch: 5, logStartOffset: 0, highWatermark: 0)
+        let instruction = follower.plan.handleOffsets(key(0), start: 0, end: 150, position: position, at: follower.now)
+        #expect(instruction == .truncate(to: 99))
+    }
+
     @Test func responsesToEarlierRequestsAreIgnored() throws {
         var follower = follower(2)
         _ = try follower.query()
