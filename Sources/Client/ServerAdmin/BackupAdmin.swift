@@ -46,17 +46,17 @@ package struct BackupAdmin {
     /// - Parameters:
     ///   - topics: those that are read and reported; empty for all.
     ///   - readsRecords: whether the controller also downloads the records, and compares them with their checksums.
-    ///   - completion: gets up to 1,000 ranges that were repaired or are still damaged, the damaged ones first. It gets nil
-    ///     if no backup is running.
+    ///   - completion: gets the status, with up to 1,000 ranges that were repaired or are still damaged, the damaged ones
+    ///     first. It gets nil if no backup is running.
     package func verifyBucket(
         topics: [String], readsRecords: Bool,
-        completion: @escaping AdminCompletion<[ManageBackupResponse.BucketDamage]?>
+        completion: @escaping AdminCompletion<ManageBackupResponse?>
     ) {
         let described = orFail(completion) { (status: ManageBackupResponse) in
             guard status.kind == .running else { return completion(.success(nil)) }
             let request = ManageBackupRequest(
                 action: BackupAction.verify.rawValue, topics: topics, readsRecords: readsRecords)
-            send(request: request) { result in completion(result.map { $0.damage }) }
+            send(request: request) { result in completion(result.map { $0 }) }
         }
         send(.describe, completion: described)
     }

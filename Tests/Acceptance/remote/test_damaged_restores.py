@@ -92,6 +92,7 @@ def test_corruption_that_the_download_finds_can_be_skipped(make_broker, backup):
     restored.start()
     wait_until(lambda: "martlet remote skip-damage" in restored.log_text())
 
+    assert "has not ended" in run(restored, "cluster", "verify", status=1).stdout
     call(restored, "remote", "skip-damage", "--yes")
 
     await_recovery(restored)

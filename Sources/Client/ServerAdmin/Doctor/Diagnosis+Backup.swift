@@ -29,7 +29,8 @@ extension Diagnosis {
             let others = lost.count > 1 ? ", and \(lost.count - 1) more" : ""
             find(
                 .error, "backup.lost", "neither the bucket nor a disk has some records: \(first.text)\(others)",
-                why: "Consumers stop at these offsets, and a restore lacks them.",
+                why:
+                    "Consumers stop at these offsets, and a restore lacks them. A trim also deletes the records before them.",
                 fix: "put the objects back, or trim the topics past the offsets in: martlet remote status")
         }
         let isOld = age < 0 || age / Self.toleratedIntervals > status.intervalMs

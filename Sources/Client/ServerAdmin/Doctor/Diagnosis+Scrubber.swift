@@ -28,7 +28,9 @@ extension Diagnosis {
             find(
                 .warning, "broker.logs.cut", "\(broker) has .cut files: \(places)",
                 why: "They have bytes that were removed from a log, which may be the last copy of some records.",
-                fix: "look at them with martlet log dump FILE, and then delete them")
+                fix:
+                    "produce again what you need before you delete them; they are shown by: martlet log dump --records FILE"
+            )
         }
     }
 

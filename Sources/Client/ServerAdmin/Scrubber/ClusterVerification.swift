@@ -55,7 +55,8 @@ package final class ClusterVerification {
     private func verifyBucket(completion: @escaping AdminCompletion<VerificationReport>) {
         client.admin.backup.verifyBucket(topics: request.topics, readsRecords: readsBucket) { [self] result in
             switch result {
-            case .success(let damage): report.bucketDamage = damage
+            case .success(nil): break
+            case .success(let status?): report.addBucket(status, wasRead: readsBucket)
             case .failure(let error): report.addFailureOfBucket(reason: "\(error)")
             }
             completion(.success(report))

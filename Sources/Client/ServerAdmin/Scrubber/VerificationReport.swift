@@ -13,7 +13,19 @@ package struct VerificationReport {
     private var statuses: [ScrubberStatus] = []
     private var failures: [String] = []
     /// What was repaired in the bucket, or is still damaged there; nil unless a bucket was checked.
-    var bucketDamage: [ManageBackupResponse.BucketDamage]?
+    private var bucketDamage: [ManageBackupResponse.BucketDamage]?
+    private var successText = "all replicas are intact"
+
+    /// - Parameter wasRead: whether its records were downloaded, and not only listed.
+    mutating func addBucket(_ status: ManageBackupResponse, wasRead: Bool) {
+        bucketDamage = status.damage
+        successText =
+            wasRead ? "all replicas and the bucket are intact" : "all replicas are intact, and no object is missing"
+        if status.recoveringPartitions > 0 {
+            let partitions = counted(status.recoveringPartitions, "partition")
+            failures.append("the recovery of \(partitions) from the bucket has not ended: see 'martlet remote status'")
+        }
+    }
 
     mutating func addFailureOfBucket(reason: String) { failures.append("the bucket could not be checked: \(reason)") }
 
@@ -46,6 +58,11 @@ package struct VerificationReport {
         statuses.reduce(0) { $0 &+ Int64(figure($1.response)) }
     }
 
+    private var repairedOffsets: Int64 {
+        let inBucket = (bucketDamage ?? []).filter { $0.kind == .repaired }
+        return inBucket.reduce(total(\.repairedOffsets)) { $0 &+ $1.endOffset &- $1.startOffset }
+    }
+
     private var isDamaged: Bool {
         has(.damaged) || has(.different) || (bucketDamage ?? []).contains { $0.kind != .repaired }
     }
@@ -66,10 +83,9 @@ package struct VerificationReport {
         lines += problems
         var summary = progressText
         if total(\.badFiles) > 0 { summary += ", found \(counted(total(\.badFiles), "bad file"))" }
-        if total(\.repairedOffsets) > 0 { summary += ", repaired \(counted(total(\.repairedOffsets), "offset"))" }
+        if repairedOffsets > 0 { summary += ", repaired \(counted(repairedOffsets, "offset"))" }
         let trouble = isDamaged ? "damage remains" : "not everything could be checked"
-        let success = bucketDamage == nil ? "all replicas are intact" : "all replicas and the bucket are intact"
-        lines.append("\(summary): \(isIntact ? success : trouble)")
+        lines.append("\(summary): \(isIntact ? successText : trouble)")
         return lines.map { "\($0.printable)\n" }.joined()
     }
 

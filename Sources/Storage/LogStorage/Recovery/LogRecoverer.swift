@@ -116,6 +116,10 @@ struct LogRecoverer {
         if end < listedEnd {
             try disk { () throws(FileError) in try CompactedSegments.forget(end..<listedEnd, in: location) }
         }
+        events.removeAll { event in
+            guard case .damaged(let offsets, _) = event else { return false }
+            return !offsets.isEmpty && offsets.upperBound <= logStart
+        }
         events.append(.recovered(start: logStart, end: end, checkedBytes: checkedBytes))
         return RecoveredLog(
             configuration: configuration, logStartOffset: logStart, logEndOffset: end, syncedOffset: end,

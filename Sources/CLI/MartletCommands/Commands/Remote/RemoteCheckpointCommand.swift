@@ -7,6 +7,8 @@ import MartletServerAdmin
 
 struct RemoteCheckpointCommand: ParsableCommand {
     private static let backoff = Backoff(initial: .milliseconds(200), maximum: .seconds(5))
+    /// Enough rounds to notice that somebody has put a lost object or a disk back.
+    private static let roundsDespiteLoss = 4
 
     static var configuration: CommandConfiguration {
         CommandConfiguration(
@@ -41,7 +43,8 @@ struct RemoteCheckpointCommand: ParsableCommand {
                 return session.finish()
             }
             let wait = Self.backoff.wait(afterFailures: attempt)
-            guard session.eventLoop.now + wait < deadline else {
+            let isLossFinal = attempt >= Self.roundsDespiteLoss && status.damage.contains { $0.kind == .lost }
+            guard session.eventLoop.now + wait < deadline, !isLossFinal else {
                 let reasons = status.problems + (status.recoveringPartitions > 0 ? [status.recoveryText] : [])
                 return session.refuse(
                     "the restore point is partial or damaged: \(reasons.joined(separator: "; "))", nil)

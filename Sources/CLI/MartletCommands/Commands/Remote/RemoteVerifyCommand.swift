@@ -49,6 +49,7 @@ struct RemoteVerifyCommand: ParsableCommand {
         } else {
             lines.append("checked \(checked): the backup is damaged")
             lines.append("a running cluster repairs its newest backup with 'martlet cluster verify --read-bucket'")
+            lines.append("earlier points stay damaged; to check only one point, add --point NAME")
         }
         if !report.orphans.isEmpty {
             let size = byteCountText(Int64(report.orphans.reduce(0) { $0 &+ $1.size }))

@@ -45,7 +45,9 @@ struct RestorePlan {
         func add(_ title: String, _ items: [String]) {
             if !items.isEmpty { lines += ["\(title):"] + items.map { "  \($0)" } }
         }
-        add("These newer points are damaged", choice.damagedPoints.map { "\($0.name): \($0.problem)" })
+        add(
+            "These newer points are damaged, and need --allow-damage",
+            choice.damagedPoints.map { "\($0.name): \($0.problem)" })
         add("These records are lost, and are skipped", lostRecords)
         add("These transactions are aborted, because their markers may be among them", abortedTransactions)
         add(

@@ -76,7 +76,8 @@ public struct ClusterRestore {
     ) {
         guard let name = names.first else {
             let first = damaged.first.map { ", such as \($0.problem)" } ?? ""
-            let advice = "Choose an earlier point with --at, or restore all that is intact with --allow-damage"
+            let advice =
+                "Restore all that is intact with --allow-damage, or give --at an earlier time from 'martlet remote points'"
             return completion(
                 .failure(.other("the \(damaged.count) newest fitting points are damaged\(first). \(advice)")))
         }
