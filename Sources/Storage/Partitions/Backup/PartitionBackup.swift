@@ -4,7 +4,6 @@ import MartletDiskScheduler
 import MartletFiles
 import MartletLogStorage
 import MartletMetadata
-import MartletRecords
 import MartletReplication
 import MartletRuntime
 
@@ -17,6 +16,12 @@ public struct PartitionBackup {
     /// Why records could not be read.
     public struct ReadFailure: Error, Sendable {
         public let reason: String
+    }
+
+    private enum LoadFailure: Error {
+        case unreadable(String)
+        /// The log does not know of this damage yet.
+        case damaged(from: Int64)
     }
 
     /// For so many intervals of the backup, compaction waits for the upload of a segment. Without a limit, an outage of
@@ -38,54 +43,51 @@ public struct PartitionBackup {
         hosted.runQuery(log.readForBackup(offsets, maximumBytes: maximumBytes)) { result in
             switch result {
             case .success(.batches(let reads)):
-                let expectedOffset = log.isCompacted ? nil : offsets.lowerBound
-                let isVerified = log.hasVerifiedTimestamps(in: offsets)
-                let job: @Sendable () -> Result<BackupBatches, ReadFailure> = {
-                    let loaded = Self.load(reads, withoutGapFrom: expectedOffset)
-                    return loaded.map { BackupBatches($0, hasVerifiedTimestamps: isVerified) }
-                }
-                resources.runOnPool(job, completion: completion)
+                load(reads, of: offsets, completion: completion)
             case .success(.deleted):
                 completion(.failure(ReadFailure(reason: "its records were deleted before their upload")))
             case .success(.corrupt(let lost)):
                 _ = hosted.repair.report(lost)
-                completion(.failure(ReadFailure(reason: "its records from offset \(lost.lowerBound) on are corrupt")))
+                completion(.failure(Self.corruption(from: lost.lowerBound)))
             case .failure(let error):
                 completion(.failure(ReadFailure(reason: "\(error)")))
             }
         }
     }
 
-    /// - Parameter offset: nil for a log that may have gaps.
-    private static func load(_ reads: [LogRead], withoutGapFrom offset: Int64?) -> Result<[UInt8], ReadFailure> {
-        do {
-            guard let bytes = try reads.loadBytes() else { return .failure(ReadFailure(reason: "it was truncated")) }
-            guard let offset else { return .success(bytes) }
-            return batchesBeforeGap(in: bytes, from: offset)
-        } catch {
-            return .failure(ReadFailure(reason: "\(error)"))
+    private func load(
+        _ reads: [LogRead], of offsets: Range<Int64>, completion: @escaping (Result<BackupBatches, ReadFailure>) -> Void
+    ) {
+        let check = BackupReadCheck(of: reads, wanted: offsets, in: log)
+        let isVerified = log.hasVerifiedTimestamps(in: offsets)
+        let job: @Sendable () -> Result<BackupBatches, LoadFailure> = {
+            Self.load(reads, check: check).map { BackupBatches($0, hasVerifiedTimestamps: isVerified) }
+        }
+        resources.runOnPool(job) { result in
+            switch result {
+            case .success(let batches):
+                completion(.success(batches))
+            case .failure(.unreadable(let reason)):
+                completion(.failure(ReadFailure(reason: reason)))
+            case .failure(.damaged(let offset)):
+                if !hosted.replica.isClosed { hosted.repair.examine(from: offset) }
+                completion(.failure(Self.corruption(from: offset)))
+            }
         }
     }
 
-    /// In a log that is not compacted, a gap is damage. The next read begins at the gap, where the log notices that and
-    /// has it repaired. Otherwise:
-    ///
-    /// 1. The bucket has the offsets 0 to 7. The file of the segment with the offsets 2 and 3 is lost.
-    /// 2. A full copy reads 0, 1, 4 and so on, and takes the gap for the work of compaction.
-    /// 3. It replaces the extents, and garbage collection deletes the last copy of 2 and 3.
-    private static func batchesBeforeGap(in bytes: [UInt8], from offset: Int64) -> Result<[UInt8], ReadFailure> {
-        var expectedOffset = offset
-        var size = 0
-        bytes.withUnsafeBytes { memory in
-            var batches = RecordBatches(memory)
-            while let batch = try? batches.next(), batch.header.baseOffset <= expectedOffset {
-                expectedOffset = batch.header.nextOffset
-                size += batch.bytes.count
-            }
+    private static func load(_ reads: [LogRead], check: BackupReadCheck) -> Result<[UInt8], LoadFailure> {
+        do {
+            guard let bytes = try reads.loadBytes() else { return .failure(.unreadable("it was truncated")) }
+            if let offset = bytes.withUnsafeBytes(check.findDamage) { return .failure(.damaged(from: offset)) }
+            return .success(bytes)
+        } catch {
+            return .failure(.unreadable("\(error)"))
         }
-        if size == bytes.count { return .success(bytes) }
-        guard size > 0 else { return .failure(ReadFailure(reason: "its records from offset \(offset) on are missing")) }
-        return .success(Array(bytes[..<size]))
+    }
+
+    private static func corruption(from offset: Int64) -> ReadFailure {
+        ReadFailure(reason: "its records from offset \(offset) on are corrupt")
     }
 
     // MARK: Retention
