@@ -26,7 +26,8 @@ struct EntryIndex: Sendable, Equatable {
     /// overlooked them beside records that have one. A manifest of version 1 does not say which build has uploaded an
     /// extent, so `UploadTimes` has to supply the age.
     var isAgeVerified = false
-    /// Each transaction that begins before this offset has its marker in this entry or in an earlier one.
+    /// Each transaction that begins before this offset has its marker in this entry or in an earlier one. It is -1 if that
+    /// is not known, because 0 would tell `SalvageReader` that a transaction from offset 0 is still open.
     var lastStableOffset: Int64 = 0
     /// How many aborted transactions have their markers here. An extent's object lists them right after its batches, in
     /// the format of a `.txnindex` file.

@@ -46,7 +46,8 @@ final class ManifestRebuilder {
         guard !rest.isEmpty else { return manifest }
         // The lost records may include abort markers, so a reader of an open transaction must not pass over the page.
         let index = EntryIndex(
-            maxTimestamp: pointer.maxTimestamp, retentionTimestamp: pointer.maxTimestamp, abortCount: 1)
+            maxTimestamp: pointer.maxTimestamp, retentionTimestamp: pointer.maxTimestamp, lastStableOffset: -1,
+            abortCount: 1)
         manifest.append(
             ManifestEntry(
                 kind: .page, offsets: rest, lastEpoch: pointer.lastEpoch, hasGaps: false,

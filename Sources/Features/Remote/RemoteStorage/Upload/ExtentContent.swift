@@ -104,9 +104,9 @@ struct ExtentContent {
     /// Takes over what is known of a damaged entry that had these records, and perhaps more.
     mutating func takePlace(within entry: ManifestEntry, aborted: [AbortedTransaction]) {
         takePlace(of: [entry], aborted: aborted)
-        // The entry's value holds only at its original end. With 0, readers also look at the aborts of later entries.
+        // The entry's value holds only at its original end. Without it, readers also look at the aborts of later entries.
         let hasSameEnd = offsets.upperBound == entry.offsets.upperBound && entry.lastEpoch != .unknown
-        if !hasSameEnd { index.lastStableOffset = 0 }
+        if !hasSameEnd { index.lastStableOffset = -1 }
         guard entry.kind == .page else { return }
         // A page has only the age of its first extent.
         index.retentionTimestamp = index.maxTimestamp

@@ -103,6 +103,7 @@ import Testing
         #expect(repair(second, disks: [1: 5..<6, 2: 0..<5]) == ["repaired 3..<6"])
         #expect(entries.map(\.offsets) == [0..<3, 3..<5, 5..<6])
         #expect(entries.first == extents.first)
+        #expect(entries[1].index.lastStableOffset == -1, "nothing says which transactions are open at offset 5")
         #expect(upload.damageReports.map(\.state) == [.repairing], "it is not committed")
     }
 
