@@ -28,6 +28,12 @@ def begin(writer, **records):
     assert writer.flush(60) == 0
 
 
+def create_on(cluster, name, replicas, settings=None):
+    admin = AdminClient({"bootstrap.servers": cluster.address, "log_level": 0})
+    topic = NewTopic(name, 1, replica_assignment=[replicas], config=settings or {})
+    admin.create_topics([topic])[name].result(30)
+
+
 def transactional_producer(servers):
     writer = backups.producer(servers, **{"transactional.id": "writer"})
     writer.init_transactions(60)
@@ -177,10 +183,8 @@ def test_records_that_differ_from_the_bucket_stay_in_cut_files(make_broker, back
 def test_an_unclean_election_tears_no_transaction(backup, tmp_path, commits_first):
     with Cluster(tmp_path, backup.settings | {"min.insync.replicas": 1, "transaction.state.log.min.isr": 1}) as cluster:
         leader, follower, other = cluster.brokers
-        admin = AdminClient({"bootstrap.servers": other.address, "log_level": 0})
         for name, replicas in {"debits": [1, 2], "credits": [3]}.items():
-            topic = NewTopic(name, 1, replica_assignment=[replicas], config={"unclean.leader.election.enable": "true"})
-            admin.create_topics([topic])[name].result(30)
+            create_on(cluster, name, replicas, {"unclean.leader.election.enable": "true"})
         writer = transactional_producer(cluster)
         begin(writer, debits="debit", credits="credit")
         checkpoint(cluster)
@@ -195,3 +199,44 @@ def test_an_unclean_election_tears_no_transaction(backup, tmp_path, commits_firs
                 writer.commit_transaction(60)
         expected = ["debit", "credit"] if commits_first else []
         wait_until(lambda: values(other, "debits") + values(other, "credits") == expected)
+
+
+@pytest.mark.nightly
+def test_an_operator_ends_the_wait_for_lost_coordinators(backup, tmp_path):
+    with Cluster(tmp_path, backup.settings) as cluster:
+        leader, follower, other = cluster.brokers
+        settings = {"unclean.leader.election.enable": "true", "min.insync.replicas": "1"}
+        create_on(cluster, "debits", [1, 2], settings)
+        produce(cluster, "debits", ["before"])
+        writer = transactional_producer(cluster)
+        begin(writer, debits="open")
+        checkpoint(cluster)
+        follower.stop()
+        cluster.await_fence(follower)
+        leader.kill()
+        other.kill()
+        follower.start()
+        wait_until(lambda: "waits for the coordinators" in follower.log_text())
+        call(follower, "remote", "skip-damage", "--yes")
+        produce(follower, "debits", ["after"])
+        assert values(follower, "debits") == ["before", "after"]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("position", [7, 11, 14, 70], ids=["offset", "length", "leader epoch", "records"])
+def test_a_batch_that_goes_bad_before_its_upload_is_repaired_first(backup, tmp_path, position):
+    with Cluster(tmp_path, backup.settings) as cluster:
+        leader, follower, _ = cluster.brokers
+        create_on(cluster, "orders", [1, 2, 3])
+        checkpoint(cluster)
+        produce(cluster, "orders", ["uploaded"])
+        (segment,) = leader.data.glob("orders-0/*.log")
+        wait_until(lambda: b"uploaded" in segment.read_bytes())
+        with segment.open("r+b") as file:
+            changed = file.read()[position] ^ 4
+            file.seek(position)
+            file.write(bytes([changed]))
+        wait_until(lambda: run(cluster, "remote", "checkpoint").returncode == 0)
+        produce(cluster, "orders", ["only on the disks"])
+        leader.stop()
+        assert values(follower, "orders") == ["uploaded", "only on the disks"]

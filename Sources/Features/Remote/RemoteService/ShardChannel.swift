@@ -163,7 +163,7 @@ final class ShardRecoveringLog: RecoveringLog {
         }
         guard pending.abortsTransactions else { return resolved(.success([])) }
         withPartition(completion: resolved) { service, hosted, reply in
-            service.transactions.findCommitted(in: hosted, completion: reply)
+            service.transactions.findCommitted(in: hosted, skipsDamage: pending.skipsDamage, completion: reply)
         }
     }
 

@@ -19,6 +19,9 @@ import MartletTransactionService
 /// A log has producer ids and no transactional ids, so all brokers with coordinators are asked.
 final class TransactionOutcomes {
     private static let timeout = Interval.seconds(10)
+    private static let unavailableCoordinators = RemoteError.other(
+        "it waits for the coordinators of its open transactions. To abort these here, even if they are committed "
+            + "elsewhere, run 'martlet remote skip-damage'")
 
     let connections: PeerConnections
     let coordinators: TransactionCoordinatorService
@@ -34,8 +37,12 @@ final class TransactionOutcomes {
 
     /// Finds the producers whose open transactions are committed. No other one can be committed afterwards.
     ///
-    /// - Parameter completion: gets a failure if a coordinator that may know one of the producers has not responded.
-    func findCommitted(in hosted: HostedPartition, completion: @escaping RemoteCompletion<Set<Int64>>) {
+    /// - Parameters:
+    ///   - skipsDamage: whether an operator accepts that a transaction without a known outcome is aborted in this log alone.
+    ///   - completion: otherwise gets a failure if a coordinator that may know one of the producers has not responded.
+    func findCommitted(
+        in hosted: HostedPartition, skipsDamage: Bool, completion: @escaping RemoteCompletion<Set<Int64>>
+    ) {
         let image = view.image
         // The producers of a mirrored topic, and those from before a restore, belong to another cluster.
         let open = hosted.isReadOnly ? [] : hosted.log.openTransactions.filter { $0.id >= image.remote.firstProducerID }
@@ -55,8 +62,8 @@ final class TransactionOutcomes {
             let committed = Set(responses.flatMap(\.committedProducers))
             let decided = committed.union(responses.flatMap(\.abortedProducers))
             let searched = Set(responses.flatMap(\.searchedCoordinators))
-            guard decided.count == open.count || searched.count == partitions.count else {
-                return completion(.failure(.other("it waits for the coordinators of its open transactions")))
+            guard decided.count == open.count || searched.count == partitions.count || skipsDamage else {
+                return completion(.failure(Self.unavailableCoordinators))
             }
             completion(.success(committed))
         }

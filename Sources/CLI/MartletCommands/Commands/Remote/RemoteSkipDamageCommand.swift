@@ -11,7 +11,7 @@ struct RemoteSkipDamageCommand: ParsableCommand {
             discussion: """
                 A partition that meets a missing or corrupt object while it recovers from the bucket does not serve. After \
                 this command, the partitions that recover now skip the damaged records, and keep all others. Their \
-                leaders log the skipped offsets.
+                leaders log the skipped offsets. They also abort their open transactions whose coordinators do not respond.
                 """,
             examples: [Example("go on with what is intact", "martlet remote skip-damage")],
             seeAlso: ["martlet remote status", "martlet remote verify"])
