@@ -119,9 +119,11 @@ final class BackupWorkload {
     /// Checks the newest complete points against the high watermarks, none of which may have fallen.
     func checkCuts(of site: Site) throws {
         let store = try checkpoint(site).store
-        try driver.eventually("reading points") {
-            let points: PointList = try onBucket(from: site) { $0.listPoints(of: store, completion: $1) }
-            for name in points.retained.filter(\.isComplete).suffix(5) {
+        // Each point has its own listing, because reading all of them can take longer than a short window lasts.
+        for newerCount in 0..<5 {
+            try driver.eventually("reading points") {
+                let points: PointList = try onBucket(from: site) { $0.listPoints(of: store, completion: $1) }
+                guard let name = points.retained.filter(\.isComplete).dropLast(newerCount).last else { return }
                 let point = try read(name, of: store, from: site)
                 try site.highWatermarks.change { try $0.checkOneInstant(point) }
             }

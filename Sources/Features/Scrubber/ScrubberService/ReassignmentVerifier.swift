@@ -68,7 +68,8 @@ final class ReassignmentVerifier {
     // MARK: Reading
 
     private func enqueue(_ key: TopicIDPartition) {
-        let rate = ScrubRate(bytesPerSecond: replicas.view.configuration.current.balancer.bytesPerSecond)
+        let settings = replicas.view.configuration.current
+        let rate = ScrubRate(bytesPerSecond: max(settings.balancer.bytesPerSecond, settings.scrubber.bytesPerSecond))
         let check = ReplicaScrub(of: key, rate: rate, replicas: replicas)
         checks[key] = check
         queue.append(check)

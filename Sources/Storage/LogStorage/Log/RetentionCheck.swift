@@ -8,6 +8,8 @@ struct RetentionCheck {
     private let localStartOffset: Int64
     /// Compaction may have removed records below this offset from the disk.
     private let compactedEnd: Int64
+    /// For each damaged segment, by base offset, the newest timestamp of the next intact one.
+    private var timestampsAfterDamage: [Int64: Int64] = [:]
     private let now: WallTime
     private let scope: RetentionScope
     private let isDiskFull: Bool
@@ -28,6 +30,14 @@ struct RetentionCheck {
         self.isDiskFull = isDiskFull
         remainingSize = log.size
         hasOlderRecords = log.hasRemoteRecords
+        var laterTimestamp: Int64?
+        for segment in log.segments.segments.reversed() {
+            if !segment.damage.isEmpty {
+                timestampsAfterDamage[segment.baseOffset] = laterTimestamp
+            } else if segment.maxTimestamp >= 0 {
+                laterTimestamp = segment.maxTimestamp
+            }
+        }
     }
 
     /// Returns nil if the segment stays. With `localRetention`, it also stays until the bucket's copy is verified.
@@ -61,6 +71,8 @@ struct RetentionCheck {
     private func isExpired(_ segment: Segment) -> Bool {
         let limit = configuration.retentionMs
         guard isOlder(segment.retentionTimestamp, than: limit), segment.isNewestTimeConfirmed else { return false }
+        // The age of damaged records is unknown, and the time of a file is too little to have all replicas delete them.
+        if let later = timestampsAfterDamage[segment.baseOffset], !isOlder(later, than: limit) { return false }
         guard hasOlderRecords, let tier else { return true }
         return isOlder(max(tier.maxTimestamp, segment.lastModified), than: limit)
     }

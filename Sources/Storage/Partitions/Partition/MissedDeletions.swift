@@ -50,6 +50,12 @@ struct MissedDeletions {
         throw .missedDeletions
     }
 
+    /// No leader compacts records that are not committed, so gaps there come from a mirror or a restore. A repair could not
+    /// fetch these records either, and the leader may need this follower to commit them.
+    func leaderReported(highWatermark: Int64) {
+        if areSuspected, highWatermark <= log.logEndOffset { ruleOut(in: leaderEpoch) }
+    }
+
     func ruleOut(in epoch: LeaderEpoch) { hosted.status.missedDeletions = .ruledOut(epoch) }
 
     private static func lacksOffsets(_ records: UnsafeRawBufferPointer, from fetchOffset: Int64) -> Bool {

@@ -140,6 +140,7 @@ public struct PartitionFollower {
         // Responses still arrive while the log is closed for the end of a move.
         guard !replica.isClosed else { return }
         hosted.status.reassignment.leaderReported(highWatermark: highWatermark)
+        hosted.missedDeletions.leaderReported(highWatermark: highWatermark)
         replica.leaderReported(
             highWatermark: highWatermark, logStartOffset: logStartOffset, into: &resources.outcomes.acknowledgements)
         hosted.retention.followLeaderStart()

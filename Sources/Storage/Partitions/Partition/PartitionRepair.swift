@@ -153,8 +153,6 @@ public struct PartitionRepair {
             if isReplaced { hosted.missedDeletions.ruleOut(in: leaderEpoch) }
             completion(isReplaced)
         }
-        // No leader compacts records that are not committed. Gaps there come from the source of a mirror.
-        guard hosted.replica.highWatermark == log.logEndOffset else { return ended(true) }
         guard case .follower(let leader) = hosted.replica.role,
             let source = replicas.first(where: { $0.broker == leader }), let repair = SegmentRepair(replacingAllOf: log)
         else { return ended(false) }

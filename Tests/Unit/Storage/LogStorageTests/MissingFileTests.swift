@@ -180,6 +180,16 @@ import Testing
         #expect(damaged.log.latestLeaderEpoch == good.log.leaderEpoch(at: damaged.log.logEndOffset - 1))
     }
 
+    /// The files of the simulated disk look decades old.
+    @Test func aLostSegmentDoesNotExpireBeforeTheNextOne() throws {
+        try fill()
+        try lose(segments: 0..<1)
+        try damaged.reopen(cleanly: false, recoveryPoint: 200, logStartOffset: 0)
+        #expect(damaged.enforceRetention(now: damaged.now, highWatermark: 200) == nil)
+        let later = WallTime(timestamp: damaged.now.timestamp + 2 * damaged.log.configuration.retentionMs)
+        #expect(damaged.enforceRetention(now: later, highWatermark: 200) != nil)
+    }
+
     @Test func aLogWithoutItsEndForgetsTheProducersThere() throws {
         try fill()
         try damaged.append(Batch(producer: (7, 0, 0), isTransactional: true), leaderEpoch: 3)

@@ -131,7 +131,8 @@ final class ObjectRepair {
         let isIdentical =
             content.bytes.count == part.location.bytes.count && content.bytes.checksum == part.location.checksum
         if isIdentical {
-            guard aborted.count == part.index.abortCount else { return nil }
+            // The disk has more if the records of an aborted transaction were deleted before their upload.
+            guard aborted.count >= part.index.abortCount else { return nil }
         } else {
             guard !content.hasGaps, !part.hasGaps else { return nil }
             // A replica that has missed an unclean election may have other records at these offsets.

@@ -1,11 +1,11 @@
 import MartletBytes
 import MartletClocks
 import MartletLogModels
-import MartletLogStorage
 import MartletMetadata
 import MartletObjectStorage
 import Testing
 
+@testable import MartletLogStorage
 @testable import MartletRemoteStorage
 
 /// A partition with two replicas and one page. It lists the extents `0..<3` and `3..<6`, in which each record is a block.
@@ -14,6 +14,7 @@ import Testing
         var objects: [ObjectKey: [UInt8]] = [:]
         /// A replica without an entry does not respond.
         var disks: [NodeID: Range<Int64>] = [:]
+        var aborted: [AbortedTransaction] = []
 
         func batches(_ offsets: Range<Int64>) -> [UInt8] {
             offsets.reduce(into: []) { bytes, offset in
@@ -32,6 +33,7 @@ import Testing
             var records = ReplicaRecords()
             records.startOffset = found.lowerBound
             records.batches = batches(found)
+            records.aborted = aborted
             completion(.success(records))
         }
 
@@ -105,6 +107,12 @@ import Testing
         #expect(entries.first == extents.first)
         #expect(entries[1].index.lastStableOffset == -1, "nothing says which transactions are open at offset 5")
         #expect(upload.damageReports.map(\.state) == [.repairing], "it is not committed")
+    }
+
+    @Test func aDiskMayKnowAnAbortWhoseRecordsWereNeverUploaded() {
+        copies.objects[second.key] = nil
+        copies.aborted = [AbortedTransaction(producerID: 7, firstOffset: 0, lastOffset: 4, lastStableOffset: 5)]
+        #expect(repair(second, disks: [1: 0..<6, 2: 0..<6]) == ["repaired 3..<6"])
     }
 
     @Test func intactBlocksSupplyWhatNoDiskHas() {
