@@ -41,6 +41,10 @@ def promote(target, *arguments, name="m"):
     return cli.call(target, "mirror", "promote", name, "--quiet", "0", *arguments)
 
 
+def leader_epoch(broker, topic):
+    return json.loads(cli.call(broker, "topic", "describe", topic, "--json"))["partitions"][0]["leaderEpoch"]
+
+
 def start(broker, topic, partition=0):
     wanted = [{"name": topic, "partitions": [{"partitionIndex": partition, "timestamp": -2}]}]
     return call(broker, "ListOffsets", 5, replicaId=-1, topics=wanted)["topics"][0]["partitions"][0]["offset"]

@@ -214,7 +214,9 @@ def test_a_reset_to_the_current_offset_does_not_hide_a_truncation(broker, orders
     ok(broker, "group", "reset-offsets", "g", "--all-topics", "--to-current", "--execute")
     assert mirrors.offsets(broker, "g") == {(orders, 0): (25, 0, "")}
     ok(broker, "group", "reset-offsets", "g", "--all-topics", "--to-offset", "25", "--execute")
-    assert mirrors.offsets(broker, "g") == {(orders, 0): (25, 1, "")}
+    epoch = mirrors.leader_epoch(broker, orders)
+    assert epoch > 0
+    assert mirrors.offsets(broker, "g") == {(orders, 0): (25, epoch, "")}
 
 
 @pytest.mark.nightly

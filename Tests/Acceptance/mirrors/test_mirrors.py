@@ -188,12 +188,14 @@ def test_offsets_of_groups_get_the_leader_epochs_of_the_target(source, target):
     copy(source, target)
     target.stop()
     target.start()
+    epoch = mirrors.leader_epoch(target, "t")
+    assert epoch > 0
     write(source, "t", *"def")
     mirrors.commit(source, "early", "t", 1, epoch=50)
     mirrors.commit(source, "late", "t", 4, epoch=50)
     mirrors.promote(target)
     assert mirrors.offsets(target, "early") == {("t", 0): (1, 0, "")}
-    assert mirrors.offsets(target, "late") == {("t", 0): (4, 1, "")}
+    assert mirrors.offsets(target, "late") == {("t", 0): (4, epoch, "")}
 
 
 @pytest.mark.nightly

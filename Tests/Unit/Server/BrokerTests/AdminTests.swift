@@ -154,9 +154,11 @@ import Testing
             request.topics = [row]
             return try again.call(request, version: 4).topics.first?.partitions.first
         }
+        let topics = try again.call(MetadataRequest(topics: nil), version: 12).topics
+        let epoch = try #require(topics.first { $0.name == "t" }?.partitions.last?.leaderEpoch)
         #expect(try end(of: 0)?.endOffset == 4)
-        #expect(try end(of: 1)?.endOffset == 5)
-        #expect(try end(of: 2)?.endOffset == -1)
+        #expect(try end(of: epoch)?.endOffset == 5)
+        #expect(try end(of: epoch + 1)?.endOffset == -1)
     }
 
     @Test(arguments: [1, 3]) func aPartitionMovesToAnotherDirectoryWithItsRecords(shards: Int) throws {

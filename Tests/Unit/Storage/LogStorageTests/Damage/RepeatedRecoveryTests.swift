@@ -225,10 +225,12 @@ struct RepeatedRecoveryTests {
         try check([0: log], recoveryPoint: 5, served: ServedLog(start: 0, end: 5, batches: [0...1, 3...4]))
     }
 
-    /// One of two leader epochs is wrong that no sync knew of.
-    @Test func aLeaderEpochThatFallsEndsTheLog() throws {
-        let log = Self.batch(at: 0, count: 2, leaderEpoch: 4) + Self.batch(at: 2, count: 2, leaderEpoch: 3)
-        try check([0: log], recoveryPoint: 0, served: ServedLog(start: 0, end: 2, batches: [0...1]))
+    /// One leader epoch is wrong that no sync knew of. The log must not end with one that may be too high, as that wins elections.
+    @Test(arguments: [([Int32(4), 4, 3], [Int64(0)...1, 2...3]), ([3, 4, 3], [0...1]), ([4, 3], [])])
+    func aLeaderEpochThatFallsEndsTheLog(epochs: [Int32], kept: [ClosedRange<Int64>]) throws {
+        let log = epochs.indices.flatMap { Self.batch(at: Int64(2 * $0), count: 2, leaderEpoch: epochs[$0]) }
+        let served = ServedLog(start: 0, end: Int64(2 * kept.count), batches: kept)
+        try check([0: log], recoveryPoint: 0, served: served)
     }
 
     /// Nor where the header of the one that has the record is right, and tells where that ends.
