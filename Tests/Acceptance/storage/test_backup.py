@@ -137,6 +137,9 @@ def test_a_cluster_is_recovered_when_no_broker_runs(tmp_path, loss):
                 shutil.copytree(data, tmp_path / "snapshot")
         cluster.call("topic", "create", "orders")
         produce(cluster, range(100))
+        # A broker stores what it knows of the metadata a moment later: the copy first, and then the newest entry.
+        copy, entry = second.data / "metadata-copy", second.data / "metadata-entry-checkpoint"
+        wait_until(lambda: b"orders" in copy.read_bytes() and entry.stat().st_mtime_ns >= copy.stat().st_mtime_ns)
         assert "in use" in machines[0].attempt(blocks("Recover a cluster offline")[0].splitlines()[-1]).stderr
         assert first.stop() == 0
         produce(second, range(100, 200))

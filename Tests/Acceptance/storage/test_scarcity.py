@@ -156,6 +156,22 @@ def test_a_broker_that_restarts_with_a_full_disk_frees_space(make_broker, small_
             assert record_count(broker, topic) == 15
             remedy()
             wait_until(lambda: shutil.disk_usage(disk).free > 500_000, what=f"the space of {topic}")
+            wait_until(lambda: has_reserve(broker), what="the reserve for the next deletion")
+
+
+def has_reserve(broker):
+    return (broker.data / ".lock").stat().st_blocks > 0
+
+
+def test_a_used_reserve_for_deletions_is_refilled(make_broker, small_disk):
+    broker = make_broker()
+    broker.data = small_disk(32) / "data"
+    broker.start()
+    wait_until(lambda: has_reserve(broker))
+    os.truncate(broker.data / ".lock", 0)
+    call(broker, "topic", "create", "t")
+    wait_until(lambda: is_stored(Raw(broker), "t", build_batch([(None, b"record")])))
+    wait_until(lambda: has_reserve(broker))
 
 
 @pytest.fixture

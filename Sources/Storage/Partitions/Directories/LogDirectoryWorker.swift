@@ -100,7 +100,9 @@ final class LogDirectoryWorker {
             guard isWriteDue(secondsWaited: waited) else { return writeSoon(secondsWaited: waited) }
             checkpoints.write()
             // A failed write is retried.
-            if checkpoints.isDirty { writeSoon() }
+            guard !checkpoints.isDirty else { return writeSoon() }
+            // Another program may have taken the space that the last deletion has freed.
+            DeletionReserve(in: path, fileSystem).refill()
         }
     }
 
