@@ -266,7 +266,7 @@ def test_the_ages_that_the_earlier_version_has_uploaded_are_not_believed(make_br
         os.utime(path, (old / 1_000, old / 1_000))
     write_batch(broker, ["old", (None, "no timestamp", -1)], timestamp=old)
     offload(broker)
-    # Without a checkpoint, nothing says that the earlier version has removed the segments. They would be downloaded again.
+    # Without a checkpoint, the removed segments would count as lost, and would be downloaded again.
     wait_until((broker.data / "log-start-offset-checkpoint").exists)
     del broker.binary
     broker.restart_after_kill()
