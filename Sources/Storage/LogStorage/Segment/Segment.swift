@@ -1,3 +1,4 @@
+import MartletBugInjection
 import MartletClocks
 import MartletFiles
 import MartletRecords
@@ -250,7 +251,7 @@ struct LogLocation: Sendable {
     /// Creates the file again if it was lost, so that its earlier batches become a damaged range. An error would fail the whole
     /// log directory until the next start.
     func openForWriting(segment offset: Int64) throws(FileError) -> any File {
-        try fileSystem.open(path(offset, .log), .readWriteCreate)
+        try fileSystem.open(path(offset, .log), PlantedBug.compactionOvertakesRoll.isOn ? .readWrite : .readWriteCreate)
     }
 
     func open(_ offset: Int64, _ kind: LogFiles.Kind, _ mode: OpenMode) throws(ReadFailure) -> any File {

@@ -1,3 +1,4 @@
+import MartletBugInjection
 import MartletBytes
 import MartletConfiguration
 import MartletLogStorage
@@ -42,7 +43,7 @@ struct MissedDeletions {
     ///
     /// - Throws: if a repair has to come first. It is started.
     func check(_ records: UnsafeRawBufferPointer, fetchOffset: Int64) throws(FollowRefusal) {
-        guard arePossible else { return }
+        guard arePossible, !PlantedBug.returningReplicaKeepsLog.isOn else { return }
         guard log.logEndOffset > log.localStartOffset else { return ruleOut(in: leaderEpoch) }
         guard Self.lacksOffsets(records, from: fetchOffset) else { return }
         hosted.status.missedDeletions = .suspected(leaderEpoch)
