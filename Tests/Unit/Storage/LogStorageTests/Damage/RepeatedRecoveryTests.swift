@@ -226,9 +226,9 @@ struct RepeatedRecoveryTests {
     }
 
     /// One leader epoch is wrong that no sync knew of. The log must not end with one that may be too high, as that wins elections.
-    @Test(arguments: [([Int32(4), 4, 3], [Int64(0)...1, 2...3]), ([3, 4, 3], [0...1]), ([4, 3], [])])
-    func aLeaderEpochThatFallsEndsTheLog(epochs: [Int32], kept: [ClosedRange<Int64>]) throws {
-        let log = epochs.indices.flatMap { Self.batch(at: Int64(2 * $0), count: 2, leaderEpoch: epochs[$0]) }
+    @Test(arguments: [([UInt8(4), 4, 3], [Int64(0)...1, 2...3]), ([3, 4, 3], [0...1]), ([4, 3], [])])
+    func aLeaderEpochThatFallsEndsTheLog(epochs: [UInt8], kept: [ClosedRange<Int64>]) throws {
+        let log = epochs.indices.flatMap { Self.batch(at: UInt8(2 * $0), count: 2, leaderEpoch: epochs[$0]) }
         let served = ServedLog(start: 0, end: Int64(2 * kept.count), batches: kept)
         try check([0: log], recoveryPoint: 0, served: served)
     }
