@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletFiles
 
 /// The files of a log directory and of one partition's directory, by Kafka's names.
 enum LogFiles {
@@ -43,10 +44,6 @@ enum LogFiles {
 
     static func path(_ directory: String, _ offset: Int64, _ kind: Kind) -> String {
         "\(directory)/\(name(offset, kind))"
-    }
-
-    static func cutPath(_ directory: String, _ offset: Int64) -> String {
-        "\(directory)/\(digits(offset))\(cutSuffix)"
     }
 
     static func restartPath(_ directory: String, _ offset: Int64) -> String {
@@ -105,5 +102,22 @@ enum LogFiles {
             }
             return digitCount
         }
+    }
+}
+
+extension LogLocation {
+    /// The path for a new `.cut` file. It has a number after the offset if an earlier one has that name. Otherwise:
+    ///
+    /// 1. A follower truncates its log at offset 100. Its `.cut` file is the last copy of these records.
+    /// 2. A power loss tears the next batch, and recovery cuts the log at offset 100 again.
+    func unusedCutPath(at offset: Int64) throws(FileError) -> String {
+        let stem = "\(directory)/\(LogFiles.digits(offset))"
+        var path = stem + LogFiles.cutSuffix
+        var number = 1
+        while try fileSystem.status(path) != nil {
+            number += 1
+            path = "\(stem).\(number)\(LogFiles.cutSuffix)"
+        }
+        return path
     }
 }

@@ -18,8 +18,6 @@ extension LogRecoverer {
             name = try keepCut(file, position..<end, offset)
         } catch {
             guard case .file(let cause) = error, cause.isOutOfSpace else { throw error }
-            let incompleteCopy = LogFiles.cutPath(location.directory, offset)
-            try disk { () throws(FileError) in try location.fileSystem.removeIfPresent(incompleteCopy) }
             // A torn write does not keep the log closed. But an intact batch is never cut off without a copy.
             let first = try Segment.nextBatch(in: file, from: position, to: end, offsets: 0..<Int64.max)
             guard first == nil else { throw error }
@@ -48,15 +46,26 @@ extension LogRecoverer {
     /// Renames a whole segment's log file to the `.cut` name, and removes its indexes.
     func setAside(segment base: Int64) throws(ReadFailure) {
         try disk { () throws(FileError) in
-            try location.fileSystem.rename(location.path(base, .log), to: LogFiles.cutPath(location.directory, base))
+            try location.fileSystem.rename(location.path(base, .log), to: try location.unusedCutPath(at: base))
         }
         try remove(segment: base)
     }
 
     /// Copies the bytes to be cut off into a file of their own, unless all of them are zero. Returns the name of the
-    /// file.
+    /// file. A failure leaves no incomplete copy.
     func keepCut(_ file: any File, _ range: Range<Int64>, _ offset: Int64) throws(ReadFailure) -> String? {
-        let path = LogFiles.cutPath(location.directory, offset)
+        let path = try disk { () throws(FileError) in try location.unusedCutPath(at: offset) }
+        do {
+            let isCopied = try copyUnlessZero(range, of: file, to: path)
+            return isCopied ? path.split(separator: "/").last.map(String.init) : nil
+        } catch {
+            try? location.fileSystem.removeIfPresent(path)
+            throw error
+        }
+    }
+
+    /// Returns whether it has created the file, which is then durable.
+    private func copyUnlessZero(_ range: Range<Int64>, of file: any File, to path: String) throws(ReadFailure) -> Bool {
         let window = MutableBuffer(uninitializedCount: BatchWalker.contentWindow)
         var target: (any File)?
         var position = range.lowerBound
@@ -80,7 +89,7 @@ extension LogRecoverer {
                 try location.fileSystem.syncDirectory(location.directory)
             }
         }
-        return target == nil ? nil : path.split(separator: "/").last.map(String.init)
+        return target != nil
     }
 }
 

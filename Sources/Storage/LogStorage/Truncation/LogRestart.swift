@@ -49,7 +49,7 @@ struct LogRestart: Sendable {
         for file in try fileSystem.list(location.directory).compactMap(LogFiles.parse) where file.kind == .log {
             let path = location.path(file.offset, .log)
             guard try fileSystem.status(path)?.size != 0 else { continue }
-            try fileSystem.rename(path, to: LogFiles.cutPath(location.directory, file.offset))
+            try fileSystem.rename(path, to: try location.unusedCutPath(at: file.offset))
         }
         try fileSystem.syncDirectory(location.directory)
     }

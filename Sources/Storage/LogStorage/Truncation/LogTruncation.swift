@@ -26,27 +26,15 @@ public struct LogTruncation: Sendable {
     public var keepsCutRecords = false
 
     /// Whether `prepare` has something to do.
-    public var needsPreparation: Bool { if case .cut = change { keepsCutRecords } else { true } }
+    public var needsPreparation: Bool { if case .cut = change { false } else { true } }
 
     /// - Throws: if the marker of a restart, or the repaired segment, cannot be stored.
     public func prepare() throws(FileError) {
-        if keepsCutRecords { try renameEarlierCutFiles() }
         switch change {
         case .cut: break
         case .restart(let restart): try restart.announce(keepsRecords: keepsCutRecords)
         case .repair(let files): try files.prepare()
         }
-    }
-
-    /// Adds the time to the names of existing `.cut` files, which a second truncation at the same offset would overwrite.
-    private func renameEarlierCutFiles() throws(FileError) {
-        for name in try location.fileSystem.list(location.directory) where name.hasSuffix(LogFiles.cutSuffix) {
-            let offset = name.dropLast(LogFiles.cutSuffix.count)
-            guard Int64(offset) != nil else { continue }
-            let renamed = "\(offset).\(now.timestamp)\(LogFiles.cutSuffix)"
-            try location.fileSystem.rename("\(location.directory)/\(name)", to: "\(location.directory)/\(renamed)")
-        }
-        try location.fileSystem.syncDirectory(location.directory)
     }
 
     /// Changes the files. The result is durable, and is for `Log.endTruncation`.

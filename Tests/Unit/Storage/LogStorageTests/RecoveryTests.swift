@@ -78,10 +78,23 @@ struct RecoveryTests {
                     harness.events.contains(
                         .tailCut(
                             offset: offset, bytes: Int64(size - start), keptAs: cut, hasValidBatchBehind: false)))
+                try harness.fileSystem.removeFile(harness.path(cut))
             }
         }
         #expect(try harness.append(Batch()).baseOffset == offset)
         #expect(try harness.offsets().last == offset...offset)
+    }
+
+    @Test func aTornTailDoesNotReplaceAnEarlierCutFile() throws {
+        try fill(2)
+        let offset = harness.log.logEndOffset
+        let earlier = "\(firstLog.dropLast(5))\(offset).cut"
+        try harness.replace(earlier, with: [1, 2, 3])
+        try harness.append(Batch(count: 2))
+        try harness.replace(firstLog, with: try harness.content(firstLog).dropLast())
+        try harness.reopen(cleanly: false, recoveryPoint: offset)
+        #expect(try harness.content(earlier) == [1, 2, 3])
+        #expect(try cuts().count == 2)
     }
 
     @Test func anyChangedByteOfTheTailIsSeen() throws {
