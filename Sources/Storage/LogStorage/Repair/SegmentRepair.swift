@@ -234,12 +234,13 @@ public struct SegmentRepair: Sendable {
     }
 
     /// What the old file has lost meanwhile is missing in the new one too. Recovery finds that, and another repair follows.
+    /// A bad sector is copied as zeros. Otherwise each of two in one file would make the repair of the other fail.
     private func copyOldBytes(_ positions: Range<Int64>, of old: Int64, to new: Int64, at target: Int64)
         throws(FileError)
     {
         let path = location.path(old, .log)
         guard !positions.isEmpty, try location.fileSystem.status(path) != nil else { return }
-        let file = try location.fileSystem.open(path, .read)
+        let file = UncachedFile(try location.fileSystem.open(path, .read), expecting: positions)
         _ = try file.copy(positions, to: try open(new), shift: target - positions.lowerBound)
     }
 

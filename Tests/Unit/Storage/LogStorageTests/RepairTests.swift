@@ -60,6 +60,22 @@ import Testing
         #expect(damaged.log.corruptOffsets == [8..<10, 70..<72])
     }
 
+    @Test func aSecondBadSectorInTheFileDoesNotPreventARepair() throws {
+        let disk = SimulatedFileSystem()
+        let damaged = try LogHarness(disk, "/t-0", configuration: LogConfiguration())
+        let good = try LogHarness(SimulatedFileSystem(), "/t-0", configuration: LogConfiguration())
+        for harness in [damaged, good] {
+            for _ in 0..<100 { try harness.append(Batch(count: 2, valueSize: 60)) }
+        }
+        damaged.settle(damaged.log.markDamaged([180..<182]))
+        // The large read fails, and then that of its first block.
+        disk.withFaults { $0.script(.read, on: ".log", .broken, times: 2) }
+        try damaged.repair(from: good)
+        #expect(damaged.log.corruptOffsets.map(\.lowerBound) == [0])
+        try damaged.repair(from: good)
+        #expect(try damaged.content(RepairTests.firstSegment) == good.content(RepairTests.firstSegment))
+    }
+
     @Test func batchesThatThisLogNeverHadAreRefused() throws {
         var repair = try damage(lastBytes: 500)
         let right = try batch(at: repair.nextOffset)
