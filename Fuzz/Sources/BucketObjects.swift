@@ -10,7 +10,7 @@ enum BucketObjects {
     private static let key = BucketLayout.identity(of: StoreID(1))
 
     static func run(_ input: inout FuzzInput) {
-        let choice = input.byte() % 5
+        let choice = input.byte() % 6
         let fields = input.rest
         func framed(as format: ObjectFormat) -> [UInt8] { format.encode { $0.write(fields) } }
         switch choice {
@@ -18,7 +18,8 @@ enum BucketObjects {
         case 1: readManifest(framed(as: ObjectFormat(signature: ObjectFormat.manifest.signature, version: 0)))
         case 2: readPoint(framed(as: .point))
         case 3: readIdentity(framed(as: .identity))
-        default: readManifest(framed(as: .manifest))
+        case 4: readManifest(framed(as: .manifest))
+        default: readManifest(framed(as: .manifestAfterDisable))
         }
     }
 
