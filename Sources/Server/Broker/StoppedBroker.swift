@@ -63,9 +63,9 @@ package struct StoppedBroker {
     }
 
     private func logs(in directory: LogDirectory) throws -> [ReplicaLog] {
-        let recoveryPoints = try OffsetCheckpoint.recoveryPoint.read(in: directory.path, fileSystem)
-        let starts = try OffsetCheckpoint.logStartOffset.read(in: directory.path, fileSystem)
         let partitions = try directory.partitions().partitions
+        let recoveryPoints = try OffsetCheckpoint.recoveryPoint.read(in: directory.path, for: partitions, fileSystem)
+        let starts = try OffsetCheckpoint.logStartOffset.read(in: directory.path, for: partitions, fileSystem)
         let replay = try WriteAheadReplay(
             in: directory.path, partitions: partitions, recoveryPoints: recoveryPoints ?? [:], fileSystem)
         return try partitions.map { found in

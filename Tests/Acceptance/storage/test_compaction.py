@@ -86,9 +86,7 @@ def compact_over_restarts(broker, codec):
     again = clients.Confluent().consume(broker, "compacted", 0)
     assert newest(again) == newest(found)
     assert broker.stop() == 0 or brokers.REFERENCE
-    assert re.search(
-        r"^compacted 0 [1-9]\d*\s*$", (broker.data / "cleaner-offset-checkpoint").read_text(), re.MULTILINE
-    )
+    assert re.search(r"^compacted 0 [1-9]\d*\s", (broker.data / "cleaner-offset-checkpoint").read_text(), re.MULTILINE)
     broker.start()
     assert newest(clients.KafkaPython().consume(broker, "compacted", 0)) == newest(found)
     assert not list(partition.glob("*.cleaned")) and not list(partition.glob("*.swap"))

@@ -72,6 +72,20 @@ def test_damaged_log_start_checkpoint_brings_nothing_back_and_loses_nothing(brok
     assert said(broker, "ERROR", "log start checkpoint is wrong" if is_wrong_line else str(checkpoint))
 
 
+def test_outdated_checkpoints_do_not_give_a_topic_the_start_of_a_deleted_one(broker):
+    fill(broker, "reused", 100)
+    delete_records(broker, "reused", 40)
+    outdated = {path: path.read_bytes() for path in broker.data.glob("*-offset-checkpoint")}
+    admin = AdminClient({"bootstrap.servers": broker.address})
+    admin.delete_topics(["reused"])["reused"].result(30)
+    fill(broker, "reused", 100)
+    assert broker.stop() == 0
+    for path, content in outdated.items():
+        path.write_bytes(content)
+    broker.start()
+    assert numbers_in(broker, "reused") == list(range(100))
+
+
 def test_foreign_and_unnamed_partition_directories_are_reported(broker):
     fill(broker, "mine", 10)
     fill(broker, "unnamed", 10)

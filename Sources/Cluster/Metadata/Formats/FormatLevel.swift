@@ -14,6 +14,7 @@
 /// | | Brokers compare their replicas, and verify one before a reassignment removes others without a full copy. |
 /// | | The result of an election that has compared logs, in version 2 of a partition's record. |
 /// | | The lowest leader epoch of a single broker's start, in version 1 of `LeaderEpochRiseRecord`. |
+/// | | The topic's id in each line of a log directory's checkpoints.
 /// | | A duplicate of each object of the bucket that has no records. |
 /// | | That `remote.log.delete.on.disable` has been applied, in version 3 of a manifest. |
 /// | | The requests JointFreeze and ResolveTransactions. |
@@ -36,6 +37,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether a broker's `metadata-entry-checkpoint` has its entry twice.
     public var repeatsNewestEntry: Bool { self >= .two }
+
+    /// Whether the lines of a log directory's checkpoints end with their topic's id.
+    public var hasTopicIDsInCheckpoints: Bool { self >= .two }
 
     /// Whether every broker has a scrubber, so that others may wait for it.
     public var hasScrubbers: Bool { self >= .two }

@@ -120,7 +120,7 @@ extension WriteAheadReplay {
     public init?(in directory: String, _ fileSystem: any FileSystem) throws(FileError) {
         guard try fileSystem.status(WriteAheadFiles(in: directory, fileSystem).path) != nil else { return nil }
         let partitions = try LogDirectory.partitions(in: directory, fileSystem).partitions
-        let recoveryPoints = try OffsetCheckpoint.recoveryPoint.read(in: directory, fileSystem) ?? [:]
+        let recoveryPoints = try OffsetCheckpoint.recoveryPoint.read(in: directory, for: partitions, fileSystem) ?? [:]
         try self.init(in: directory, partitions: partitions, recoveryPoints: recoveryPoints, fileSystem)
     }
 

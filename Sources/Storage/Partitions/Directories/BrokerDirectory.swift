@@ -20,6 +20,8 @@ public struct BrokerDirectory: Sendable {
     let cleanedOffsets: [TopicPartition: Int64]
     /// Below these offsets the records were deleted; nil if there is no such checkpoint.
     let deletedOffsets: [TopicPartition: Int64]?
+    /// The topic ids that the checkpoints name beside these offsets.
+    let checkpointedTopicIDs: [TopicPartition: UUID]
     /// Each partition that had a directory here at the start, with the id of its topic where that is known.
     public let partitions: [TopicPartition: UUID?]
     /// Partitions of another log directory that were on their way here when the last run ended.
@@ -35,15 +37,20 @@ public struct BrokerDirectory: Sendable {
     /// - Throws: if the directory or a checkpoint cannot be read, or a leftover cannot be removed.
     public init(_ directory: LogDirectory, _ fileSystem: any FileSystem) throws(FileError) {
         self.directory = directory
-        recoveryPoints = try BrokerDirectory.read(.recoveryPoint, in: directory.path, fileSystem) ?? [:]
-        recoveryEpochs = try BrokerDirectory.read(.recoveryEpoch, in: directory.path, fileSystem) ?? [:]
-        let starts = try BrokerDirectory.read(.logStartOffset, in: directory.path, fileSystem)
+        let found = try directory.partitions()
+        func read(_ checkpoint: OffsetCheckpoint) throws(FileError) -> [TopicPartition: Int64]? {
+            try BrokerDirectory.read(checkpoint, in: directory.path, for: found.partitions, fileSystem)
+        }
+        recoveryPoints = try read(.recoveryPoint) ?? [:]
+        recoveryEpochs = try read(.recoveryEpoch) ?? [:]
+        let starts = try read(.logStartOffset)
         logStartOffsets = starts ?? [:]
         areLogStartsKnown = starts != nil
-        highWatermarks = try BrokerDirectory.read(.highWatermark, in: directory.path, fileSystem) ?? [:]
-        cleanedOffsets = try BrokerDirectory.read(.cleaner, in: directory.path, fileSystem) ?? [:]
-        deletedOffsets = try BrokerDirectory.read(.deletedOffset, in: directory.path, fileSystem)
-        let found = try directory.partitions()
+        highWatermarks = try read(.highWatermark) ?? [:]
+        cleanedOffsets = try read(.cleaner) ?? [:]
+        deletedOffsets = try read(.deletedOffset)
+        checkpointedTopicIDs = try OffsetCheckpoint.recoveryPoint.topicIDs(
+            in: directory.path, for: found.partitions, fileSystem)
         for path in found.deleted { try directory.removeDeleted(path) }
         arriving = found.arriving
         partitions = Dictionary(
@@ -105,10 +112,11 @@ public struct BrokerDirectory: Sendable {
 
     /// nil if there is no such checkpoint, or it cannot be read, which an operator has to know.
     private static func read(
-        _ checkpoint: OffsetCheckpoint, in path: String, _ fileSystem: any FileSystem
+        _ checkpoint: OffsetCheckpoint, in path: String, for partitions: [PartitionDirectory],
+        _ fileSystem: any FileSystem
     ) throws(FileError) -> [TopicPartition: Int64]? {
         guard try checkpoint.exists(in: path, fileSystem) else { return nil }
-        if let offsets = try checkpoint.read(in: path, fileSystem) { return offsets }
+        if let offsets = try checkpoint.read(in: path, for: partitions, fileSystem) { return offsets }
         Logger(label: "log").error(
             "a checkpoint cannot be read: what it said is found out again from the logs",
             metadata: ["file": "\(path)/\(checkpoint.rawValue)"])

@@ -12,7 +12,8 @@ struct CheckpointFiles {
     private var highWatermarks: [TopicPartition: Int64]
     private var cleanedOffsets: [TopicPartition: Int64]
     private var deletedOffsets: [TopicPartition: Int64]
-    /// The durable contents of each file, where known.
+    private var topicIDs: [TopicPartition: UUID]
+    /// The durable offsets of each file, where they are known and have the present `topicIDs`.
     private var durable: [OffsetCheckpoint: [TopicPartition: Int64]]
     private let path: String
     private let fileSystem: any FileSystem
@@ -30,6 +31,7 @@ struct CheckpointFiles {
         highWatermarks = directory.highWatermarks
         cleanedOffsets = directory.cleanedOffsets
         deletedOffsets = directory.deletedOffsets ?? [:]
+        topicIDs = directory.checkpointedTopicIDs
         // A broker without a bucket never writes this file.
         durable = directory.deletedOffsets == nil ? [.deletedOffset: [:]] : [:]
         path = directory.path
@@ -48,6 +50,10 @@ struct CheckpointFiles {
 
     mutating func update(_ checkpoint: LogCheckpoint) {
         let id = checkpoint.id
+        if topicIDs[id] != checkpoint.topicID {
+            topicIDs[id] = checkpoint.topicID
+            durable = durable.filter { _, offsets in offsets[id] == nil }
+        }
         let before = recoveryPoints.updateValue(checkpoint.recoveryPoint, forKey: id)
         if before != checkpoint.recoveryPoint { movedRecoveryPoints += 1 }
         highWatermarks[id] = checkpoint.highWatermark
@@ -65,6 +71,7 @@ struct CheckpointFiles {
         cleanedOffsets[id] = nil
         logStartOffsets[id] = nil
         deletedOffsets[id] = nil
+        topicIDs[id] = nil
         isDirty = true
     }
 
@@ -101,7 +108,7 @@ struct CheckpointFiles {
     {
         guard durable[file] != offsets else { return }
         durable[file] = nil
-        try file.write(offsets, in: path, fileSystem, sync: true)
+        try file.write(offsets, topicIDs: topicIDs, in: path, fileSystem, sync: true)
         durable[file] = offsets
     }
 }

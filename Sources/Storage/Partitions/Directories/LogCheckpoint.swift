@@ -3,6 +3,8 @@ public import MartletBytes
 /// The checkpointed offsets of one log, for the next start.
 public struct LogCheckpoint: Sendable {
     public let id: TopicPartition
+    /// nil below the format level at which checkpoints name it.
+    public let topicID: UUID?
     public let directory: DirectoryIndex
     /// Everything below is durable.
     public let recoveryPoint: Int64

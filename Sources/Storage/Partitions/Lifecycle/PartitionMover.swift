@@ -198,8 +198,8 @@ final class PartitionMover {
         let source = move.source.checkpoint
         let log = move.source.log
         let checkpoint = LogCheckpoint(
-            id: move.id, directory: move.target, recoveryPoint: move.recoveryPoint(isClean: move.isCopyClean),
-            logStartOffset: log.localStartOffset,
+            id: move.id, topicID: source.topicID, directory: move.target,
+            recoveryPoint: move.recoveryPoint(isClean: move.isCopyClean), logStartOffset: log.localStartOffset,
             recoveryEpoch: source.recoveryEpoch, highWatermark: log.logEndOffset,
             cleanedOffset: log.cleanedOffset, deletedOffset: source.deletedOffset)
         resources.keep(checkpoint) { [self] isKept in

@@ -6,6 +6,7 @@ import MartletFiles
 public import MartletKafkaProtocol
 public import MartletLogStorage
 import MartletLogging
+import MartletMetadata
 public import MartletReplication
 import MartletRuntime
 
@@ -96,7 +97,8 @@ public final class HostedPartition {
     /// The log's offsets to checkpoint, for the next start.
     var checkpoint: LogCheckpoint {
         LogCheckpoint(
-            id: id, directory: directory, recoveryPoint: log.recoveryPoint, logStartOffset: log.localStartOffset,
+            id: id, topicID: resources.image.formatLevel.hasTopicIDsInCheckpoints ? topicID : nil,
+            directory: directory, recoveryPoint: log.recoveryPoint, logStartOffset: log.localStartOffset,
             recoveryEpoch: log.leaderEpoch(at: log.recoveryPoint - 1),
             highWatermark: min(replica.highWatermark, log.logEndOffset), cleanedOffset: log.cleanedOffset,
             deletedOffset: tiering.deletionUnknownToBucket)

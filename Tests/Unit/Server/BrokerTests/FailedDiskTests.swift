@@ -122,7 +122,7 @@ import Testing
         var bytes = [UInt8](repeating: 0, count: Int(try file.size()))
         _ = try bytes.withUnsafeMutableBytes { try file.read(into: $0, at: 0) }
         let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
-        #expect(lines.filter { $0.hasPrefix("lazy ") && !$0.hasSuffix(" 0") } == [])
+        #expect(lines.filter { $0.hasPrefix("lazy ") && $0.split(separator: " ")[2] != "0" } == [])
     }
 
     /// One batch for each partition in one request, so that one round syncs them all.

@@ -129,6 +129,20 @@ struct LogDirectoryTests {
         #expect(try directory.partitions().deleted == [])
     }
 
+    @Test func aCheckpointSaysNothingOfANewTopicWithTheSameName() throws {
+        let topicID = UUID(high: 1, low: 1)
+        let partition = TopicPartition(topic: "t", partition: 0)
+        let checkpoint = OffsetCheckpoint.logStartOffset
+        try checkpoint.write([partition: 7], topicIDs: [partition: topicID], in: temporary.path, fileSystem, sync: true)
+        func offset(ofTopic id: UUID?) throws -> Int64? {
+            let found = PartitionDirectory(partition: partition, path: "", topicID: id)
+            return try #require(try checkpoint.read(in: temporary.path, for: [found], fileSystem))[partition]
+        }
+        #expect(try offset(ofTopic: topicID) == 7)
+        #expect(try offset(ofTopic: nil) == 7)
+        #expect(try offset(ofTopic: UUID(high: 2, low: 2)) == nil)
+    }
+
     @Test func checkpointsAreReadBackAndBadOnesAreNot() throws {
         let offsets = [
             TopicPartition(topic: "b", partition: 1): Int64(7),
@@ -143,7 +157,7 @@ struct LogDirectoryTests {
         #expect(try text(name).hasPrefix("0\n2\na-1 0 4611686018427387903\nb 1 7"))
         for bad in [
             "", "0\n", "1\n0\n", "0\n2\na 0 1\n", "0\n1\na 0\n", "0\n1\na 0 -1\n", "0\n1\na 0 4611686018427387904\n",
-            "0\n1\na 0 9223372036854775807\n", "0\n1\na 0 1",
+            "0\n1\na 0 9223372036854775807\n", "0\n1\na 0 1", "0\n1\na 0 1 x\n",
         ] {
             try fileSystem.open("\(temporary.path)/\(name)", .replace).writeAll(Array(bad.utf8), at: 0)
             #expect(try OffsetCheckpoint.recoveryPoint.read(in: temporary.path, fileSystem) == nil, "\(bad)")
