@@ -17,6 +17,8 @@ BENCHMARKS = {
     "backup": "remote.backup",
     "cluster": "cluster.cluster",
     "console": "console.console",
+    "demotion": "gray.demotion",
+    "gray": "gray.gray",
     "groups": "groups.groups",
     "instructions": "broker.instructions",
     "kerberos": "security.kerberos_logins",

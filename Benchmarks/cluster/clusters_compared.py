@@ -14,21 +14,23 @@ from benchkit import producing
 from benchkit.usage import cpu_times
 from testkit import clusters
 from testkit.record_batches import build_batch
-from testkit.reserved_ports import reserve_ports
 
 SETTINGS = {"min.insync.replicas": 2, "log.retention.check.interval.ms": 5_000, "log.segment.delete.delay.ms": 1_000}
 QUIET = {"log_level": 0}
 
 
 class Compared(clusters.Cluster):
-    def __init__(self, directory, name):
+    def __init__(self, directory, name, settings=None, network=None):
+        """`name` is Martlet or Kafka. The default settings are SETTINGS, and for Martlet three shards."""
         self.name, self.directory = name, directory / name
         self.directory.mkdir()
         if name == "Martlet":
-            super().__init__(self.directory, SETTINGS | {"martlet.shards": 3})
+            super().__init__(self.directory, settings or SETTINGS | {"martlet.shards": 3}, network)
         else:
-            ports = reserve_ports(4)
-            self.etcd, *self.brokers = (clusters.KafkaNode(self.directory, node, ports, SETTINGS) for node in range(4))
+            kafka = clusters.KafkaCluster(self.directory, settings or SETTINGS, network)
+            self.etcd = kafka.etcd
+            self.brokers = kafka.brokers
+            self.machines = kafka.machines
 
     def __enter__(self):
         super().__enter__()
@@ -40,9 +42,11 @@ class Compared(clusters.Cluster):
         shutil.rmtree(self.directory)
         os.sync()
 
-    def create(self, topic, partitions, settings=None):
-        """Partition 0 is led by the first broker, 1 by the second, and so on."""
-        replicas = [[(partition + place) % 3 + 1 for place in range(3)] for partition in range(partitions)]
+    def create(self, topic, partitions, settings=None, first_leader=0):
+        """Partition 0 is led by the broker with the index `first_leader`, 1 by the next one, and so on."""
+        replicas = [
+            [(first_leader + partition + place) % 3 + 1 for place in range(3)] for partition in range(partitions)
+        ]
         new = NewTopic(topic, partitions, replica_assignment=replicas, config=settings or {})
         self.admin.create_topics([new], operation_timeout=300, request_timeout=300)[topic].result()
         self.settle(topic)

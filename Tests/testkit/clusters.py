@@ -177,9 +177,11 @@ class Cluster:
 class KafkaNode(brokers.Kafka):
     """A broker of Apache Kafka, or with the id 0 the controller, with the heap that Kafka's own script gives it."""
 
-    def __init__(self, directory, node, ports, settings):
+    def __init__(self, directory, node, endpoints, settings):
+        """`endpoints` has the host and the port of each node."""
         super().__init__(directory / f"node-{node}")
-        self.port = ports[node]
+        self.host, self.port = endpoints[node]
+        controller_host, controller_port = endpoints[0]
         role, listener = ("broker", "PLAINTEXT") if node else ("controller", "CONTROLLER")
         settings = settings | {
             "process.roles": role,
@@ -187,7 +189,7 @@ class KafkaNode(brokers.Kafka):
             "listeners": f"{listener}://{self.address}",
             "log.dirs": self.data,
             "controller.listener.names": "CONTROLLER",
-            "controller.quorum.voters": f"0@127.0.0.1:{ports[0]}",
+            "controller.quorum.voters": f"0@{controller_host}:{controller_port}",
         }
         properties = self.directory / "server.properties"
         properties.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
@@ -198,10 +200,18 @@ class KafkaNode(brokers.Kafka):
 class KafkaCluster(Cluster):
     """The same of Apache Kafka, with its controller in the place of etcd."""
 
-    def __init__(self, directory, settings):
-        self.directory, ports = directory, reserve_ports(4)
+    def __init__(self, directory, settings, network=None):
+        self.directory = directory
+        self.machines = [network.machine() for _ in range(3)] if network else []
+        if network:
+            endpoints = [(network.address, reserve_port())]
+            endpoints += [(machine.address, networks.PORT) for machine in self.machines]
+        else:
+            endpoints = [("127.0.0.1", port) for port in reserve_ports(4)]
         settings = {"default.replication.factor": 3, "min.insync.replicas": 2} | settings
-        self.etcd, *self.brokers = (KafkaNode(directory, node, ports, settings) for node in range(4))
+        self.etcd, *self.brokers = (KafkaNode(directory, node, endpoints, settings) for node in range(4))
+        for broker, machine in zip(self.brokers, self.machines):
+            broker.prefix = [*machine.prefix, *broker.prefix]
 
 
 class Relay:

@@ -1,0 +1,94 @@
+"""Faults that leave a broker running, but sick. Each one lasts as long as its `with` block.
+
+disk = SickDisk(cluster.brokers[2])
+with cluster, disk.slow():
+    ...
+"""
+
+import contextlib
+import signal
+import subprocess
+import sys
+import threading
+from pathlib import Path
+
+from testkit.programs import Program
+
+KIT = Path(__file__).parent
+
+
+class SickDisk:
+    """Delays the syncs of a broker. Create it before the broker starts."""
+
+    def __init__(self, broker):
+        self.state = broker.directory / "disk-state"
+        library = broker.directory / "sick_disk.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, KIT / "sick_disk.c"], check=True)
+        broker.prefix = [*broker.prefix, "env", f"LD_PRELOAD={library}", f"SICK_DISK={self.state}"]
+
+    def slow(self):
+        """Each sync takes 200 ms longer."""
+        return self.in_state("slow")
+
+    def hung(self):
+        """No sync returns. Writes and reads still do."""
+        return self.in_state("hung")
+
+    @contextlib.contextmanager
+    def in_state(self, state):
+        self.state.symlink_to(state)
+        try:
+            yield
+        finally:
+            self.state.unlink()
+
+
+@contextlib.contextmanager
+def paused(broker):
+    """The broker's process is stopped. The kernel still accepts its connections and their bytes."""
+    broker.suspend()
+    try:
+        yield
+    finally:
+        broker.process.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def stuttering(broker, pause_seconds=2, run_seconds=1):
+    """The broker is paused again and again. The default pauses are too short for its lease to end."""
+    has_ended = threading.Event()
+
+    def stutter():
+        while not has_ended.is_set():
+            with paused(broker):
+                has_ended.wait(pause_seconds)
+            has_ended.wait(run_seconds)
+
+    thread = threading.Thread(target=stutter, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        has_ended.set()
+        thread.join()
+
+
+@contextlib.contextmanager
+def cut_from(machine, others):
+    """Packets between a machine of `networks` and the others are lost. Clients and etcd still reach all of them."""
+    addresses = ", ".join(other.address for other in others)
+    machine.filter(f"ip saddr {{ {addresses} }} drop", f"ip daddr {{ {addresses} }} drop")
+    try:
+        yield
+    finally:
+        machine.repair()
+
+
+@contextlib.contextmanager
+def distant(machine, round_trip_seconds):
+    """Each round trip to a machine of `networks` takes so much longer, also on connections that are already open."""
+    with Program(
+        *machine.prefix, sys.executable, "-P", KIT / "delay_line.py", machine.address, round_trip_seconds
+    ) as line:
+        line.wait_for("delaying")
+        yield
