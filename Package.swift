@@ -99,7 +99,7 @@ let wireTargets: [Target] = [
     tests("Wire/Records", ["Bytes", "CAllocations", "CMartletSystem"], resources: [.copy("Interop")]),
     library("Wire/SASL", ["Clocks", "Cryptography", "TextFormats"], release: .size),
     tests("Wire/SASL", ["TextFormats"]),
-    library("Wire/Kerberos", ["CKerberos", "Clocks", "POSIXEventLoop", "SASL"]),
+    library("Wire/Kerberos", ["CKerberos", "Clocks", "Networking", "SASL"]),
     library("Wire/KerberosPrincipals", ["RegularExpressions", "SASL"]),
     tests("Wire/KerberosPrincipals", ["SASL"]),
 ]

@@ -79,7 +79,7 @@ upgrade notes and development branch, and the codecs that other projects have ge
 
 | New in 4.4 | In Martlet |
 |---|---|
-| ApiVersions 5 (KIP-1242) | A client that expects another cluster or broker gets REBOOTSTRAP_REQUIRED. Martlet's own client does not send these ids. |
+| ApiVersions 5 (KIP-1242) | A client that expects another cluster or broker gets REBOOTSTRAP_REQUIRED. Martlet's brokers and its own client send these ids. |
 | TxnOffsetCommit 6 (KIP-1319) | It has topic ids, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. |
 | DeleteGroups 3 (KIP-1331) | GROUP_DELETION_FAILED never occurs, because there is no plugin that could fail. |
 | Topology descriptions (KIP-1331) | They are always stored, up to 512 KiB for a group, and the plugin's setting has no effect. Reading one needs DESCRIBE on each topic in it. The first member of an empty group is asked again. |

@@ -23,6 +23,7 @@ enum Exceptions {
 
     static let locks: [Place] = [
         ("Sources/Client/MartletClient/Loop/", "where the tasks of an application meet the client's event loop"),
+        ("Sources/Support/Networking/HostResolver.swift", "where lookups meet the event loops, once for a connection"),
         ("Sources/Support/POSIXEventLoop/LoopInbox.swift", "where other threads meet the client's event loop"),
         (
             "Sources/Wire/Kerberos/TicketStore.swift",
@@ -69,7 +70,8 @@ enum Exceptions {
     /// The modules that may import a library of the system. All others reach the system through these.
     static let systemImports: [String: Set<String>] = [
         "Glibc": [
-            "Bytes", "CommandSession", "Diagnostics", "Files", "FilterLanguage", "MartletClient", "MartletCommands",
+            "Bytes", "CommandSession", "Diagnostics", "Files", "FilterLanguage", "HTTPClient", "MartletClient",
+            "MartletCommands",
             "MartletLogging", "MartletTesting", "Networking", "ObjectStoreGateway", "OfflineTools", "POSIXEventLoop",
             "PlainText", "RecordStreams", "Runtime", "ServerEnvironment", "TLS", "TextFormats",
         ],

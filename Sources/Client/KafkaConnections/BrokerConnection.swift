@@ -45,12 +45,18 @@ package final class BrokerConnection {
     /// Called when the connection could not be made or broke while requests were pending.
     package var onRequestsLost: ((_ reason: String) -> Void)?
 
-    /// - Parameter seed: for the randomness of waits.
-    package init(endpoint: BrokerAddress, loop: any ClientLoop, configuration: Configuration, seed: UInt64) {
+    /// - Parameters:
+    ///   - broker: if another broker is reached, the connection fails before any request is sent, and the next attempt looks up
+    ///     the name again. With nil any broker will do.
+    ///   - seed: for the randomness of waits.
+    package init(
+        endpoint: BrokerAddress, expecting broker: BrokerIdentity? = nil, loop: any ClientLoop,
+        configuration: Configuration, seed: UInt64
+    ) {
         self.endpoint = endpoint
         self.loop = loop
         self.configuration = configuration
-        channel = RequestChannel(clientId: configuration.clientId)
+        channel = RequestChannel(clientId: configuration.clientId, expecting: broker)
         backoff = Backoff(initial: configuration.reconnectBackoff, maximum: configuration.reconnectBackoffMaximum)
         generator = SeededGenerator(seed: seed)
     }
@@ -211,6 +217,8 @@ extension BrokerConnection: ClientLinkHandler {
             if channel.state == .ready { onReady?() }
         case .violation(let reason):
             fail(.disconnected, reason)
+        case .misrouted(let expected):
+            fail(.disconnected, "the address leads to another broker than \(expected)")
         }
     }
 

@@ -25,6 +25,8 @@ struct RequestChannel {
         case negotiated(refused: [(OutgoingRequest, RequestError)])
         /// The peer does not speak the protocol; the connection is of no more use.
         case violation(String)
+        /// The peer is not the expected broker, which this is.
+        case misrouted(expected: BrokerIdentity)
     }
 
     private struct Pending {
@@ -33,12 +35,14 @@ struct RequestChannel {
         let request: OutgoingRequest
     }
 
-    /// Version 5 only adds fields that this side does not fill (KIP-1242). Asking for it would cost a round trip with
-    /// Kafka 4.3 and with earlier versions of Martlet.
+    /// The version for a connection that may reach any broker. A later one would cost a round trip with Kafka 4.3.
     static let firstApiVersionsVersion: Int16 = 4
+    /// The first version that names the expected broker (KIP-1242).
+    private static let identifyingApiVersionsVersion: Int16 = 5
 
     private(set) var state = State.connecting
     private let clientId: String
+    private let expectedBroker: BrokerIdentity?
     private var supported: [Int16: ClosedRange<Int16>] = [:]
     private var pending = Deque<Pending>()
     private var waiting = Deque<OutgoingRequest>()
@@ -46,7 +50,10 @@ struct RequestChannel {
     private var insertions: [OutgoingRequest.Insertion] = []
     private var nextCorrelationId: Int32 = 0
 
-    init(clientId: String) { self.clientId = clientId }
+    init(clientId: String, expecting expectedBroker: BrokerIdentity? = nil) {
+        self.clientId = clientId
+        self.expectedBroker = expectedBroker
+    }
 
     /// The number of incomplete requests, sent or not.
     var load: Int { pending.count + waiting.count }
@@ -62,7 +69,8 @@ struct RequestChannel {
     /// The connection is open: requests the broker's versions.
     mutating func opened(into writer: inout ByteWriter) {
         precondition(state == .connecting, "a connection opens once")
-        negotiate(Self.firstApiVersionsVersion, into: &writer)
+        negotiate(
+            expectedBroker == nil ? Self.firstApiVersionsVersion : Self.identifyingApiVersionsVersion, into: &writer)
     }
 
     /// Sends a request, or keeps it until versions are agreed.
@@ -159,6 +167,10 @@ extension RequestChannel {
         var request = ApiVersionsRequest()
         request.clientSoftwareName = "martlet"
         request.clientSoftwareVersion = "1"
+        if let expectedBroker, version >= Self.identifyingApiVersionsVersion {
+            request.clusterId = expectedBroker.clusterID
+            request.nodeId = expectedBroker.nodeID
+        }
         let start = beginFrame(&writer)
         do {
             try header(.apiVersions, version).encode(into: &writer)
@@ -183,6 +195,9 @@ extension RequestChannel {
             guard theirs >= 0, theirs < version else { return .violation("no version of ApiVersions in common") }
             negotiate(theirs, into: &writer)
             return .negotiated(refused: [])
+        }
+        if let expectedBroker, response.errorCode == .rebootstrapRequired {
+            return .misrouted(expected: expectedBroker)
         }
         guard response.errorCode == .none else {
             return .violation("ApiVersions failed: \(response.errorCode)")

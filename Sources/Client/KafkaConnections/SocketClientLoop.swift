@@ -12,7 +12,7 @@ public final class SocketClientLoop: ClientLoop {
     private var endedTick: Int?
     private var endOfTick: [() -> Void] = []
 
-    /// - Parameter resolvers: threads on which names are resolved, and passwords salted.
+    /// - Parameter resolvers: threads on which passwords are salted.
     public init(eventLoop: any EventLoopProtocol, resolvers: any JobPool, security: LinkSecurity) {
         self.eventLoop = eventLoop
         self.resolvers = resolvers
@@ -67,7 +67,7 @@ public final class SocketClientLoop: ClientLoop {
         let link = SocketLink(
             eventLoop: eventLoop, securer, endpoint: endpoint, timeout: timeout, maximumFrameSize: maximumFrameSize,
             handler: handler)
-        link.start(resolvers)
+        link.start()
         return link
     }
 }
@@ -121,14 +121,13 @@ private final class SocketLink: ClientLink {
         options.secureTransport = securer.secureTransport(for: endpoint.host)
     }
 
-    func start(_ resolvers: any JobPool) {
+    func start() {
         if let numeric = SocketAddress(endpoint.host, port: endpoint.port) {
             addresses = [numeric]
             return tryNext(nil)
         }
         let host = HostPort(host: endpoint.host, port: endpoint.port)
-        eventLoop.run(on: resolvers, job: { Result { () throws(ResolutionError) in try host.resolve() } }) {
-            found in
+        HostResolver.shared.resolve(host, on: eventLoop) { found in
             switch found {
             case .success(let addresses):
                 self.addresses = addresses[...]

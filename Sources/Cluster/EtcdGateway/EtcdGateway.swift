@@ -29,6 +29,8 @@ public final class EtcdGateway: EtcdClient {
     public init(_ client: HTTPClient, settings: Settings) {
         self.client = client
         self.settings = settings
+        // When an endpoint fails, the lease leaves no time for a slow first lookup of the next one.
+        for endpoint in settings.address.endpoints { HostResolver.shared.prefetch(endpoint.host) }
     }
 
     // MARK: Requests

@@ -6,6 +6,7 @@ public import MartletNetworking
 /// It belongs to the thread of its event loop, and closes when the event loop ends.
 public final class HTTPClient {
     private let eventLoop: any EventLoopProtocol
+    private let resolver: HostResolver
     private var library: OpaquePointer?
     private var nextNumber: UInt64 = 1
     private var exchanges: [UInt64: HTTPExchange] = [:]
@@ -19,8 +20,9 @@ public final class HTTPClient {
     /// Loads the library with the first client of the process.
     ///
     /// - Throws: if libcurl cannot be loaded or initialized.
-    public init(on eventLoop: any EventLoopProtocol) throws(HTTPClientError) {
+    public init(on eventLoop: any EventLoopProtocol, resolver: HostResolver = .shared) throws(HTTPClientError) {
         self.eventLoop = eventLoop
+        self.resolver = resolver
         if let reason = martlet_curl_load() {
             throw HTTPClientError("libcurl cannot be loaded (Debian package libcurl4): \(String(cString: reason))")
         }
@@ -55,14 +57,34 @@ public final class HTTPClient {
     ) -> HTTPExchange {
         let exchange = HTTPExchange(self, number: nextNumber, request, stream: stream, completion: completion)
         nextNumber += 1
-        if let library, exchange.begin(library) {
+        begin(exchange, lookup: .notMade)
+        return exchange
+    }
+
+    private func begin(_ exchange: HTTPExchange, lookup: HTTPExchange.Lookup) {
+        if let library, exchange.begin(library, lookup: lookup) {
             exchanges[exchange.number] = exchange
         } else {
             eventLoop.perform {
-                exchange.end(.failure(HTTPClientError("libcurl refuses the request to \(request.url)")))
+                exchange.end(.failure(HTTPClientError("libcurl refuses the request to \(exchange.request.url)")))
             }
         }
-        return exchange
+    }
+
+    /// Looks up the host of an exchange that needs a new connection, and begins the exchange again.
+    ///
+    /// The library's own lookups count against its time-outs. And when a request ends during one, the library blocks the event loop
+    /// until the name service has responded (curl's issue 8515).
+    private func lookUp(_ host: HostPort?, for exchange: HTTPExchange) {
+        guard let host, host.needsResolver else { return begin(exchange, lookup: .leftToLibrary) }
+        exchanges[exchange.number] = exchange
+        resolver.resolve(host, on: eventLoop) { [weak self, number = exchange.number] resolution in
+            guard let self, let exchange = exchanges.removeValue(forKey: number) else { return }
+            switch resolution {
+            case .success(let addresses): begin(exchange, lookup: .made(host, addresses))
+            case .failure(let error): exchange.end(.failure(HTTPClientError("\(error)")))
+            }
+        }
     }
 
     func cancel(_ exchange: HTTPExchange) {
@@ -137,7 +159,11 @@ public final class HTTPClient {
             guard let exchange = exchanges.removeValue(forKey: result.number) else { continue }
             let outcome = exchange.outcome(result)
             exchange.release(library)
-            exchange.end(outcome)
+            if result.needs_lookup {
+                lookUp(result.is_lookup_of_proxy ? exchange.request.proxy : exchange.request.server, for: exchange)
+            } else {
+                exchange.end(outcome)
+            }
         }
     }
 }

@@ -8,6 +8,7 @@ public struct HTTPClientRequest: Sendable {
     public var method: String?
     public var body: [UInt8]?
     public var headers: [(name: String, value: String)] = []
+    /// The time for a new connection with its TLS handshake. No time-out includes the lookup of a name.
     public var connectTimeout = Interval.seconds(1)
     /// How long everything may take; nil for a request whose response does not end.
     public var timeout: Interval?
@@ -84,6 +85,16 @@ public struct HTTPClientResponse: Sendable, Equatable {
 
 /// A request, and its response as far as it has arrived.
 public final class HTTPExchange {
+    /// What the library does if the request needs a new connection.
+    enum Lookup {
+        /// It stops before it has sent anything on that connection, so that `HostResolver` can look up the name.
+        case notMade
+        /// It connects to these addresses of the host.
+        case made(HostPort, [SocketAddress])
+        /// It looks up the name itself.
+        case leftToLibrary
+    }
+
     /// The most bytes that the headers of a response may have together.
     private static let largestHead = 300 << 10
 
@@ -94,7 +105,7 @@ public final class HTTPExchange {
     private var received: [UInt8] = []
     private unowned let client: HTTPClient
     /// The library reads the body from this array's storage while the exchange lasts. A constant array never moves.
-    private let request: HTTPClientRequest
+    let request: HTTPClientRequest
     private var handle: OpaquePointer?
     private var stream: (([UInt8]) -> Void)?
     private var completion: ((Result<HTTPClientResponse, HTTPClientError>) -> Void)?
@@ -121,7 +132,7 @@ public final class HTTPExchange {
     }
 
     /// Returns false if a header has a line break, which would begin another header, or if the library refuses the request.
-    func begin(_ library: OpaquePointer) -> Bool {
+    func begin(_ library: OpaquePointer, lookup: Lookup) -> Bool {
         var lines = request.headers.map { "\($0.name): \($0.value)" }
         let lineBreaks = Array("\r\n".utf8)
         if lines.contains(where: { $0.utf8.contains(where: lineBreaks.contains) }) { return false }
@@ -135,10 +146,13 @@ public final class HTTPExchange {
         settings.idle_timeout = request.idleTimeout.map { Int(($0.milliseconds + 999) / 1_000) } ?? 0
         settings.uses_proxy_variables = request.usesProxyVariables
         settings.needs_new_connection = !request.isRepeatable
+        let server = request.server
+        let proxy = request.proxy
+        if case .notMade = lookup { settings.stops_at_lookup = [server, proxy].contains { $0?.needsResolver == true } }
         let texts =
             [
                 request.url, request.tls.authorities, request.tls.certificate, request.tls.key, request.method,
-                request.authorities,
+                request.authorities, lookup.addressEntry(of: server), lookup.addressEntry(of: proxy),
             ] + lines
         handle = HTTPExchange.withCStrings(texts) { texts in
             settings.url = texts[0]
@@ -147,7 +161,9 @@ public final class HTTPExchange {
             settings.key = texts[3]
             settings.method = texts[4]
             settings.authorities_text = texts[5]
-            return (Array(texts[6...]) + [nil]).withUnsafeBufferPointer { headers in
+            settings.server_addresses = texts[6]
+            settings.proxy_addresses = texts[7]
+            return (Array(texts[8...]) + [nil]).withUnsafeBufferPointer { headers in
                 settings.headers = headers.baseAddress
                 return martlet_curl_begin(library, number, &settings)
             }
@@ -224,5 +240,15 @@ public final class HTTPExchange {
         return bytes.withUnsafeBufferPointer { buffer in
             body(starts.map { start in start.flatMap { start in buffer.baseAddress.map { $0 + start } } })
         }
+    }
+}
+
+extension HTTPExchange.Lookup {
+    /// A line for `CURLOPT_RESOLVE`. All requests of a client share these entries, so each removes what an earlier one has left.
+    fileprivate func addressEntry(of host: HostPort?) -> String? {
+        guard let host, host.needsResolver else { return nil }
+        guard case .made(host, let addresses) = self else { return "-\(host)" }
+        let texts = addresses.map { $0.isIPv6 ? "[\($0.hostText)]" : $0.hostText }
+        return "\(host):\(texts.joined(separator: ","))"
     }
 }

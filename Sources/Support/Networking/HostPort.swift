@@ -38,6 +38,14 @@ public struct ResolutionError: Error, Sendable, CustomStringConvertible {
     public let name: String
     /// The resolver's error message.
     public let reason: String
+    /// False if the name service has said that the name has no address.
+    public let isTemporary: Bool
+
+    public init(name: String, reason: String, isTemporary: Bool) {
+        self.name = name
+        self.reason = reason
+        self.isTemporary = isTemporary
+    }
 
     public var description: String { "no address for \(name): \(reason)" }
 }
@@ -45,7 +53,7 @@ public struct ResolutionError: Error, Sendable, CustomStringConvertible {
 extension HostPort {
     /// All addresses of the host, each once, in the resolver's order. An empty host has the unspecified addresses.
     ///
-    /// Blocks as long as the name service takes: on an event loop use a `BlockingPool`.
+    /// Blocks as long as the name service takes: on an event loop use `HostResolver`.
     ///
     /// - Throws: if no address is found.
     public func resolve() throws(ResolutionError) -> [SocketAddress] {
@@ -56,7 +64,10 @@ extension HostPort {
         var found: UnsafeMutablePointer<addrinfo>?
         let code = getaddrinfo(host.isEmpty ? nil : host, String(port), &hints, &found)
         defer { if let found { freeaddrinfo(found) } }
-        guard code == 0 else { throw ResolutionError(name: host, reason: String(cString: gai_strerror(code))) }
+        guard code == 0 else {
+            let isTemporary = [EAI_AGAIN, EAI_FAIL, EAI_MEMORY, EAI_SYSTEM].contains(code)
+            throw ResolutionError(name: host, reason: String(cString: gai_strerror(code)), isTemporary: isTemporary)
+        }
         var addresses: [SocketAddress] = []
         var next = found
         while let entry = next {
@@ -65,7 +76,9 @@ extension HostPort {
             }
             next = entry.pointee.ai_next
         }
-        guard !addresses.isEmpty else { throw ResolutionError(name: host, reason: "no IPv4 or IPv6 address") }
+        guard !addresses.isEmpty else {
+            throw ResolutionError(name: host, reason: "no IPv4 or IPv6 address", isTemporary: false)
+        }
         return addresses
     }
 }

@@ -14,6 +14,9 @@
 
 #define SONAME "libcurl.so.4"
 
+/* After this many seconds a connection gets no more requests, because its host's name may lead to another machine by then. */
+#define CONNECTION_LIFETIME 60L
+
 /* What is used of the library. The header gives each its type, so that a wrong call does not compile. */
 #define FUNCTIONS(X) \
     X(curl_global_init) X(curl_multi_init) X(curl_multi_cleanup) X(curl_multi_setopt) X(curl_multi_add_handle) \
@@ -55,6 +58,8 @@ struct martlet_curl {
 struct martlet_curl_request {
     CURL *easy;
     struct curl_slist *headers;
+    struct curl_slist *addresses;
+    bool has_stopped_at_lookup;
     martlet_curl *curl;
     uint64_t number;
     char error[CURL_ERROR_SIZE];
@@ -89,6 +94,13 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *argument) {
     return curl->callbacks.received(curl->owner, request->number, bytes, size * count) ? size * count : 0;
 }
 
+static int on_lookup(void *resolver, void *reserved, void *argument) {
+    (void)resolver, (void)reserved;
+    martlet_curl_request *request = argument;
+    request->has_stopped_at_lookup = true;
+    return 1;
+}
+
 martlet_curl *martlet_curl_open(void *owner, martlet_curl_callbacks callbacks) {
     martlet_curl *curl = calloc(1, sizeof *curl);
     if (!curl) return NULL;
@@ -116,14 +128,19 @@ void martlet_curl_close(martlet_curl *curl) {
 static void release(martlet_curl_request *request) {
     if (request->easy) library.curl_easy_cleanup(request->easy);
     library.curl_slist_free_all(request->headers);
+    library.curl_slist_free_all(request->addresses);
     free(request);
+}
+
+static bool append(struct curl_slist **list, const char *line) {
+    struct curl_slist *longer = library.curl_slist_append(*list, line);
+    if (longer) *list = longer;
+    return longer != NULL;
 }
 
 static bool add_headers(martlet_curl_request *request, const char *const *lines) {
     for (; *lines; lines++) {
-        struct curl_slist *longer = library.curl_slist_append(request->headers, *lines);
-        if (!longer) return false;
-        request->headers = longer;
+        if (!append(&request->headers, *lines)) return false;
     }
     return true;
 }
@@ -146,6 +163,17 @@ static bool trust_only(martlet_curl_request *request, const char *authorities) {
     return SET(CURLOPT_CAINFO, authorities) && SET(CURLOPT_CAPATH, (const char *)NULL);
 }
 
+static bool prepare_lookups(martlet_curl_request *request, const martlet_curl_settings *settings) {
+    /* Versions before 7.80 refuse this option. */
+    (void)SET(CURLOPT_MAXLIFETIME_CONN, CONNECTION_LIFETIME);
+    if (settings->server_addresses && !append(&request->addresses, settings->server_addresses)) return false;
+    if (settings->proxy_addresses && !append(&request->addresses, settings->proxy_addresses)) return false;
+    /* The library keeps no result of its own lookups: a restarted container has a new address at once. */
+    return SET(CURLOPT_DNS_CACHE_TIMEOUT, 0L) && SET(CURLOPT_RESOLVE, request->addresses) &&
+        (!settings->stops_at_lookup ||
+         (SET(CURLOPT_RESOLVER_START_FUNCTION, on_lookup) && SET(CURLOPT_RESOLVER_START_DATA, request)));
+}
+
 static bool prepare(martlet_curl_request *request, const martlet_curl_settings *settings) {
     const char *text = settings->authorities_text;
     struct curl_blob authorities = {(void *)text, text ? strlen(text) : 0, CURL_BLOB_COPY};
@@ -156,8 +184,7 @@ static bool prepare(martlet_curl_request *request, const martlet_curl_settings *
         (!settings->idle_timeout ||
          (SET(CURLOPT_LOW_SPEED_LIMIT, 1L) && SET(CURLOPT_LOW_SPEED_TIME, settings->idle_timeout))) &&
         SET(CURLOPT_CONNECTTIMEOUT_MS, settings->connect_timeout) && SET(CURLOPT_TIMEOUT_MS, settings->timeout) &&
-        /* A restarted container has a new address at once. */
-        SET(CURLOPT_DNS_CACHE_TIMEOUT, 0L) &&
+        prepare_lookups(request, settings) &&
         SET(CURLOPT_ERRORBUFFER, request->error) && SET(CURLOPT_PRIVATE, request) &&
         SET(CURLOPT_HEADERFUNCTION, on_header) && SET(CURLOPT_HEADERDATA, request) &&
         SET(CURLOPT_WRITEFUNCTION, on_body) && SET(CURLOPT_WRITEDATA, request) &&
@@ -225,6 +252,8 @@ bool martlet_curl_next(martlet_curl *curl, martlet_curl_result *result) {
             result->error = request->error[0] ? request->error : library.curl_easy_strerror(message->data.result);
             result->is_untrusted = message->data.result == CURLE_PEER_FAILED_VERIFICATION;
             result->is_tls_refusal = is_tls_refusal(message->data.result, result->error);
+            result->needs_lookup = request->has_stopped_at_lookup;
+            result->is_lookup_of_proxy = message->data.result == CURLE_COULDNT_RESOLVE_PROXY;
         }
         return true;
     }

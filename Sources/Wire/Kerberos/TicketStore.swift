@@ -1,5 +1,5 @@
 import MartletClocks
-import MartletPOSIXEventLoop
+import MartletNetworking
 import MartletSASL
 import Synchronization
 

@@ -67,7 +67,7 @@ package final class RegistryReader {
             topicID: entry.id, leader: route.leader, epoch: route.leaderEpoch,
             address: isHere ? nil : view.image.brokers[route.leader].flatMap(listeners.address))
         if let address = term.address {
-            enter(term, RemoteSchemasLeader(term, at: address, from: view.nodeID, links))
+            enter(term, RemoteSchemasLeader(term, at: address, in: view.context.identity, from: view.nodeID, links))
         } else {
             enter(term, isHere ? LocalSchemasLeader(term, on: route.shard, host) : nil)
         }

@@ -101,12 +101,18 @@ final class RemoteSchemasLeader: SchemasLeader {
     private let reading: BrokerConnection
     private let writing: BrokerConnection
 
-    init(_ term: SchemasTerm, at address: BrokerAddress, from node: NodeID, _ loop: any ClientLoop) {
+    init(
+        _ term: SchemasTerm, at address: BrokerAddress, in cluster: ClusterIdentity, from node: NodeID,
+        _ loop: any ClientLoop
+    ) {
         self.term = term
         self.loop = loop
         let configuration = BrokerConnection.Configuration(clientId: "broker-\(node)-registry")
-        reading = BrokerConnection(endpoint: address, loop: loop, configuration: configuration, seed: 0)
-        writing = BrokerConnection(endpoint: address, loop: loop, configuration: configuration, seed: 1)
+        let leader = cluster.broker(term.leader)
+        reading = BrokerConnection(
+            endpoint: address, expecting: leader, loop: loop, configuration: configuration, seed: 0)
+        writing = BrokerConnection(
+            endpoint: address, expecting: leader, loop: loop, configuration: configuration, seed: 1)
     }
 
     func shut() {

@@ -1,3 +1,5 @@
+import MartletBytes
+import MartletKafkaConnections
 import Synchronization
 
 /// The id of the cluster. It is set when the metadata has been read, and does not change after that.
@@ -12,5 +14,10 @@ package final class ClusterIdentity: Sendable {
                 known = newValue
             }
         }
+    }
+
+    /// What a connection to a broker of this cluster has to reach; nil before the id is set.
+    package func broker(_ node: NodeID) -> BrokerIdentity? {
+        known.withLock { $0 }.map { BrokerIdentity(clusterID: $0, nodeID: node.rawValue) }
     }
 }

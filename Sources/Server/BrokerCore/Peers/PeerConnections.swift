@@ -10,6 +10,7 @@ import MartletRuntime
 /// removed. Its requests then fail at once, and do not wait for their deadlines.
 package final class PeerConnections {
     private struct Registration: Equatable {
+        let node: NodeID
         let epoch: BrokerEpoch
         let address: BrokerAddress
     }
@@ -26,6 +27,7 @@ package final class PeerConnections {
     }
 
     private let clientID: String
+    private let cluster: ClusterIdentity
     private let listeners: InterBrokerListeners
     private let connectionsPerBroker: Int
     private let makeLoop: () -> any ClientLoop
@@ -35,10 +37,11 @@ package final class PeerConnections {
     private var hasEnded = false
 
     init(
-        clientID: String, listeners: InterBrokerListeners, connectionsPerBroker: Int,
+        clientID: String, cluster: ClusterIdentity, listeners: InterBrokerListeners, connectionsPerBroker: Int,
         makeLoop: @escaping () -> any ClientLoop
     ) {
         self.clientID = clientID
+        self.cluster = cluster
         self.listeners = listeners
         self.connectionsPerBroker = connectionsPerBroker
         self.makeLoop = makeLoop
@@ -49,7 +52,8 @@ package final class PeerConnections {
     /// - Parameter purpose: a word for the client id.
     package convenience init(purpose: String, connectionsPerBroker: Int = 1, context: BrokerContext, loop: EventLoop) {
         self.init(
-            clientID: "broker-\(context.nodeID)-\(purpose)", listeners: InterBrokerListeners(context.configuration),
+            clientID: "broker-\(context.nodeID)-\(purpose)", cluster: context.identity,
+            listeners: InterBrokerListeners(context.configuration),
             connectionsPerBroker: connectionsPerBroker, makeLoop: { SocketClientLoop(loop, context: context) })
     }
 
@@ -89,14 +93,15 @@ package final class PeerConnections {
 
     private func usableRegistration(of broker: BrokerImage?) -> Registration? {
         guard !hasEnded, let broker, !broker.isFenced, let address = listeners.address(of: broker) else { return nil }
-        return Registration(epoch: broker.epoch, address: address)
+        return Registration(node: broker.id, epoch: broker.epoch, address: address)
     }
 
     private func connection(of peer: Peer) -> BrokerConnection {
         if let idle = peer.connections.first(where: { $0.load == 0 }) { return idle }
         guard peer.connections.count < connectionsPerBroker else { return peer.connections[0] }
         let connection = BrokerConnection(
-            endpoint: peer.registration.address, loop: loop, configuration: .init(clientId: clientID),
+            endpoint: peer.registration.address, expecting: cluster.broker(peer.registration.node), loop: loop,
+            configuration: .init(clientId: clientID),
             seed: UInt64(peer.connections.count))
         peer.connections.append(connection)
         return connection

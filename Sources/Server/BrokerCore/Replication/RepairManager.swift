@@ -23,6 +23,7 @@ final class RepairManager {
 
     var image = ClusterImage.empty
     private let loop: any ClientLoop
+    private let cluster: ClusterIdentity
     private let node: NodeID
     private let listeners: InterBrokerListeners
     /// The damaged partitions, and how many rounds in a row have failed.
@@ -33,8 +34,9 @@ final class RepairManager {
     private var connections: [NodeID: BrokerConnection] = [:]
     private var hasEnded = false
 
-    init(_ loop: any ClientLoop, node: NodeID, listeners: InterBrokerListeners) {
+    init(_ loop: any ClientLoop, cluster: ClusterIdentity, node: NodeID, listeners: InterBrokerListeners) {
         self.loop = loop
+        self.cluster = cluster
         self.node = node
         self.listeners = listeners
     }
@@ -128,7 +130,8 @@ final class RepairManager {
     private func connection(to broker: NodeID, at address: BrokerAddress) -> BrokerConnection {
         if let open = connections[broker] { return open }
         let connection = BrokerConnection(
-            endpoint: address, loop: loop, configuration: .init(clientId: "broker-\(node)-repair"), seed: 0)
+            endpoint: address, expecting: cluster.broker(broker), loop: loop,
+            configuration: .init(clientId: "broker-\(node)-repair"), seed: 0)
         connections[broker] = connection
         return connection
     }

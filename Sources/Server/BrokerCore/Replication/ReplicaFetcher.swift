@@ -21,6 +21,7 @@ final class ReplicaFetcher {
     /// The dependencies shared by all fetchers of a shard.
     struct Environment {
         let loop: any ClientLoop
+        let cluster: ClusterIdentity
         let node: NodeID
         let plan: FetchPlan.Settings
         /// How long the leader may take to respond, besides the time that a fetch waits for records.
@@ -90,7 +91,8 @@ final class ReplicaFetcher {
         configuration.reconnectBackoffMaximum = environment.plan.maximumBackoff
         configuration.staysConnected = true
         let connection = BrokerConnection(
-            endpoint: destination.address, loop: loop, configuration: configuration,
+            endpoint: destination.address, expecting: environment.cluster.broker(leader), loop: loop,
+            configuration: configuration,
             seed: UInt64(bitPattern: destination.epoch.rawValue))
         connection.onReady = { [weak self] in
             guard let self else { return }

@@ -19,7 +19,8 @@ final class ReplicaFetcherManager {
     init(_ environment: ReplicaFetcher.Environment, listeners: InterBrokerListeners) {
         self.environment = environment
         self.listeners = listeners
-        repairs = RepairManager(environment.loop, node: environment.node, listeners: listeners)
+        repairs = RepairManager(
+            environment.loop, cluster: environment.cluster, node: environment.node, listeners: listeners)
     }
 
     /// Creates the manager of a shard, with the broker's settings.
@@ -32,7 +33,7 @@ final class ReplicaFetcherManager {
         plan.responseMaximumBytes = Int32(clamping: settings.fetchResponseMaximumBytes)
         plan.maximumBackoff = max(.milliseconds(settings.fetchBackoff), FetchPlan.firstBackoff)
         let environment = ReplicaFetcher.Environment(
-            loop: SocketClientLoop(loop, context: context), node: context.nodeID, plan: plan,
+            loop: SocketClientLoop(loop, context: context), cluster: context.identity, node: context.nodeID, plan: plan,
             requestTimeout: .milliseconds(settings.requestTimeout))
         self.init(environment, listeners: InterBrokerListeners(context.configuration))
     }

@@ -52,6 +52,11 @@ typedef struct martlet_curl_settings {
     bool uses_proxy_variables;
     /* Whether no connection of an earlier request may be used. */
     bool needs_new_connection;
+    /* Whether the request ends with `needs_lookup` if the library would have to look up a name. */
+    bool stops_at_lookup;
+    /* A change to the addresses that the library knows: "HOST:PORT:ADDRESS,ADDRESS" or "-HOST:PORT". Or NULL. */
+    const char *server_addresses;
+    const char *proxy_addresses;
     /* Files in PEM; NULL for the system's authorities, and for no certificate. */
     const char *authorities;
     const char *certificate;
@@ -79,6 +84,9 @@ typedef struct martlet_curl_result {
     bool is_untrusted;
     /* Whether either side has refused the TLS handshake, or a file for it cannot be used. */
     bool is_tls_refusal;
+    /* Whether the request has stopped because a new connection needs the addresses of the server, or of the proxy. */
+    bool needs_lookup;
+    bool is_lookup_of_proxy;
     /* NULL, or the absolute URL that a redirect names. Valid until the request is closed. */
     const char *redirect;
 } martlet_curl_result;

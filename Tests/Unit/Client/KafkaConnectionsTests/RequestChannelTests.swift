@@ -73,6 +73,7 @@ struct RequestChannelTests {
                 for (request, error) in refused { request.complete(.failure(error)) }
                 return "negotiated"
             case .violation(let reason): return "violation: \(reason)"
+            case .misrouted(let expected): return "not \(expected)"
             }
         }
     }
@@ -126,8 +127,28 @@ struct RequestChannelTests {
         #expect(channel.load == 0)
     }
 
+    @Test func nothingIsSentToAnotherBrokerThanTheExpectedOne() throws {
+        var channel = RequestChannel(clientId: "me", expecting: BrokerIdentity(clusterID: "c", nodeID: 7))
+        var writer = ByteWriter()
+        let refusal = channel.send(request("early"), into: &writer)
+        #expect(refusal == nil)
+        channel.opened(into: &writer)
+        let asked = try writer.bytes.dropFirst(4).withUnsafeBytes { bytes in
+            var cursor = ByteCursor(bytes)
+            let header = try RequestHeader(from: &cursor)
+            return try ApiVersionsRequest(from: &cursor, version: header.requestApiVersion)
+        }
+        #expect(asked.clusterId == "c" && asked.nodeId == 7)
+        writer.truncate(to: 0)
+        let frame = try response(0, headerVersion: 0) {
+            try ApiVersionsResponse(errorCode: .rebootstrapRequired).encode(into: &$0, version: 5)
+        }
+        #expect(receive(frame, &channel, &writer) == "not broker 7 of cluster c")
+        #expect(writer.count == 0)
+    }
+
     @Test func anOlderBrokerIsAskedInItsOwnVersion() throws {
-        var channel = RequestChannel(clientId: "me")
+        var channel = RequestChannel(clientId: "me", expecting: BrokerIdentity(clusterID: "c", nodeID: 7))
         var writer = ByteWriter()
         channel.opened(into: &writer)
         writer.truncate(to: 0)

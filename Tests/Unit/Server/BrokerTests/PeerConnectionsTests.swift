@@ -30,7 +30,8 @@ import Testing
         let loop = ScriptedLoop()
         self.loop = loop
         connections = PeerConnections(
-            clientID: "test", listeners: InterBrokerListeners(chosen: "BROKERS", own: []), connectionsPerBroker: 2,
+            clientID: "test", cluster: ClusterIdentity(), listeners: InterBrokerListeners(chosen: "BROKERS", own: []),
+            connectionsPerBroker: 2,
             makeLoop: { loop })
         loop.brokers[BrokerAddress(host: "old", port: 2)] = broker
     }

@@ -8,7 +8,7 @@ import Testing
 @Suite struct HTTPClientTests {
     /// Starts a server, and runs `body` on an event loop with a client until it calls `done`.
     private func serve(
-        _ fill: (inout HTTPRoutes) -> Void,
+        _ fill: (inout HTTPRoutes) -> Void, resolver: HostResolver = .shared,
         _ body: (_ eventLoop: EventLoop, _ client: HTTPClient, _ url: String, _ done: @escaping () -> Void) -> Void
     ) throws {
         var routes = HTTPRoutes()
@@ -21,7 +21,7 @@ import Testing
                 Issue.record("there is no response")
                 eventLoop.stop()
             }
-            guard let client = try? HTTPClient(on: eventLoop) else {
+            guard let client = try? HTTPClient(on: eventLoop, resolver: resolver) else {
                 Issue.record("libcurl is missing")
                 return eventLoop.stop()
             }
@@ -52,6 +52,51 @@ import Testing
                     #expect(response?.headers["content-length"] == "\(body.count)")
                     responded += 1
                     if responded == bodies.count { done() }
+                }
+            }
+        }
+    }
+
+    /// No name server knows the name, so a response shows that the resolver's address was used.
+    private func request(byName url: String) -> HTTPClientRequest {
+        HTTPClientRequest(url: url.replacing("127.0.0.1", with: "server.invalid") + "/echo", body: [1], timeout: nil)
+    }
+
+    @Test func aLookupMayTakeLongerThanTheTimeouts() throws {
+        let nameServer = try Rendezvous<Bool>()
+        let resolver = HostResolver { _ in
+            _ = nameServer.wait()
+            return [.loopback(port: 0)]
+        }
+        try serve(echo, resolver: resolver) { loop, client, url, done in
+            var request = request(byName: url)
+            request.timeout = .seconds(1)
+            loop.schedule(after: .milliseconds(1_200)) { nameServer.put(true) }
+            client.send(request) { result in
+                #expect(result.map(\.status) == .success(200))
+                done()
+            }
+        }
+    }
+
+    @Test func eachNewConnectionAndNoOtherHasALookup() throws {
+        let lookups = Mutex(0)
+        let resolver = HostResolver { host throws(ResolutionError) in
+            lookups.withLock { $0 += 1 }
+            guard lookups.withLock({ $0 }) == 1 else { throw .init(name: host, reason: "gone", isTemporary: false) }
+            return [.loopback(port: 0)]
+        }
+        try serve(echo, resolver: resolver) { _, client, url, done in
+            var request = request(byName: url)
+            client.send(request) { _ in
+                client.send(request) { onSameConnection in
+                    #expect(onSameConnection.map(\.status) == .success(200))
+                    request.isRepeatable = false
+                    client.send(request) { onNewConnection in
+                        let error = #expect(throws: HTTPClientError.self) { try onNewConnection.get() }
+                        #expect(error?.description == "no address for server.invalid: gone")
+                        done()
+                    }
                 }
             }
         }

@@ -23,7 +23,8 @@ import Testing
         init(seed: UInt64) throws {
             generator = SeededGenerator(seed: seed)
             let environment = ReplicaFetcher.Environment(
-                loop: loop, node: 1, plan: FetchPlan.Settings(), requestTimeout: .seconds(30))
+                loop: loop, cluster: ClusterIdentity(), node: 1, plan: FetchPlan.Settings(),
+                requestTimeout: .seconds(30))
             manager = ReplicaFetcherManager(environment, listeners: InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
             leaders = [9092, 9093].map { [loop] in FakeLeader(loop, port: $0, logs: [:]) }
             replicas = (0..<3).map { [loop] in FakeReplica($0, loop) }

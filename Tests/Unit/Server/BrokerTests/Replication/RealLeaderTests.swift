@@ -97,7 +97,8 @@ import Testing
             plan.maximumWait = .seconds(3_600)
             let manager = ReplicaFetcherManager(
                 ReplicaFetcher.Environment(
-                    loop: SocketClientLoop(eventLoop: loop, resolvers: pool, security: .plaintext), node: 9, plan: plan,
+                    loop: SocketClientLoop(eventLoop: loop, resolvers: pool, security: .plaintext),
+                    cluster: ClusterIdentity(), node: 9, plan: plan,
                     requestTimeout: .seconds(20)),
                 listeners: InterBrokerListeners(chosen: nil, own: ["BROKERS"]))
             manager.update(image)

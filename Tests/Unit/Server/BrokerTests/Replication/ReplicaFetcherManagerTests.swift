@@ -17,7 +17,8 @@ import Testing
     init() {
         manager = ReplicaFetcherManager(
             ReplicaFetcher.Environment(
-                loop: loop, node: 1, plan: FetchPlan.Settings(), requestTimeout: .seconds(30)),
+                loop: loop, cluster: ClusterIdentity(), node: 1, plan: FetchPlan.Settings(),
+                requestTimeout: .seconds(30)),
             listeners: InterBrokerListeners(chosen: nil, own: ["CLIENTS", "BROKERS"]))
     }
 

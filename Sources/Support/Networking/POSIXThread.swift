@@ -1,5 +1,4 @@
 import Glibc
-public import MartletNetworking
 
 /// Starts threads that nobody joins.
 package enum POSIXThread {
