@@ -35,11 +35,17 @@ package final class BrokerConnection {
     private var generator: SeededGenerator
     /// Why the last connection could not be made or broke.
     private var lastFailure: String?
+    /// Whether the last connection never became ready, or ended with a time-out.
+    package private(set) var hasFailed = false
+    /// When the last frame came, or the wait for one began.
+    private var waitingSince: MonotonicTime
     private var deadline: (timer: ClientTimer, at: MonotonicTime)?
     /// Called when the connection could not be made or broke.
     package var onDisconnect: ((_ reason: String) -> Void)?
     /// Called when a certificate, the login or the security protocol is wrong, before the requests fail.
     package var onRefusal: ((_ reason: String) -> Void)?
+    /// Called when another broker than the expected one was reached, after the requests have failed.
+    package var onMisrouted: (() -> Void)?
     /// Called when the connection is ready for requests.
     package var onReady: (() -> Void)?
     /// Called when the connection could not be made or broke while requests were pending.
@@ -59,6 +65,7 @@ package final class BrokerConnection {
         channel = RequestChannel(clientId: configuration.clientId, expecting: broker)
         backoff = Backoff(initial: configuration.reconnectBackoff, maximum: configuration.reconnectBackoffMaximum)
         generator = SeededGenerator(seed: seed)
+        waitingSince = loop.now
     }
 
     /// How good a choice it is for a request that any broker can serve; less is better.
@@ -77,11 +84,28 @@ package final class BrokerConnection {
 
     package var load: Int { channel.load }
 
-    package func commonVersions(_ apiKey: ApiKey, _ own: ClosedRange<Int16>) -> ClosedRange<Int16>? {
-        channel.commonVersions(apiKey, own)
+    /// The incomplete requests. They were sent if the connection is ready.
+    package var requests: [OutgoingRequest] { channel.requests }
+
+    /// For how long the next response, or the end of the handshake, has been due.
+    package var silence: Interval {
+        isWaiting ? max(loop.now - waitingSince - channel.maximumWait, .zero) : .zero
+    }
+
+    private var isWaiting: Bool { channel.load > 0 || rank == 1 }
+
+    /// Fails the chosen requests with `timedOut`, and returns them. The connection stays, so the broker gets later requests
+    /// after those that were sent.
+    ///
+    /// - Parameter isChosen: must not use this connection.
+    package func abandonRequests(where isChosen: (OutgoingRequest) -> Bool) -> [OutgoingRequest] {
+        let abandoned = channel.abandon(where: isChosen)
+        finish(abandoned, RequestError(.timedOut, "\(endpoint): no response, and another broker has taken over"))
+        return abandoned.sent + abandoned.unsent
     }
 
     package func send(_ request: OutgoingRequest) {
+        if !isWaiting { waitingSince = loop.now }
         switch link {
         case .shut:
             request.complete(.failure(RequestError(.closed, "the connection was shut")))
@@ -137,6 +161,7 @@ package final class BrokerConnection {
     private func fail(_ code: RequestError.Code, _ reason: String) {
         disconnect()
         lastFailure = reason
+        hasFailed = channel.state != .ready || code == .timedOut
         let wait = backoff.next(using: &generator)
         link = .backingOff(
             loop.schedule(after: wait) { [weak self] in
@@ -203,6 +228,7 @@ extension BrokerConnection: ClientLinkHandler {
 
     package func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
         guard case .open = link else { return }
+        waitingSince = loop.now
         var writer = ByteWriter()
         let arrival = channel.received(frame, into: &writer)
         transmit(writer)
@@ -212,6 +238,7 @@ extension BrokerConnection: ClientLinkHandler {
             lastFailure = nil
             request.complete(.success(response))
         case .negotiated(let refused):
+            if channel.state == .ready { hasFailed = false }
             for (request, error) in refused { request.complete(.failure(error)) }
             finishWithoutResponse()
             if channel.state == .ready { onReady?() }
@@ -219,6 +246,7 @@ extension BrokerConnection: ClientLinkHandler {
             fail(.disconnected, reason)
         case .misrouted(let expected):
             fail(.disconnected, "the address leads to another broker than \(expected)")
+            onMisrouted?()
         }
     }
 

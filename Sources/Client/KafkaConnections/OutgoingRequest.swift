@@ -21,6 +21,10 @@ package struct OutgoingRequest {
     /// False only for a produce request without acknowledgement.
     package let expectsResponse: Bool
     package let deadline: MonotonicTime
+    /// For how long the request lets the broker wait before it responds, as a fetch does.
+    package var maximumWait = Interval.zero
+    /// The sender's note of why it chose this broker, for `BrokerConnection.abandonRequests`.
+    package var route: Any?
     private let body: Body
     /// Called once.
     package let complete: (Result<ReceivedResponse, RequestError>) -> Void
@@ -36,6 +40,14 @@ package struct OutgoingRequest {
         self.deadline = deadline
         body = .withInsertions(encode)
         self.complete = complete
+    }
+
+    /// What takes the place of a sent request that was abandoned, so that its response is recognized and dropped.
+    var placeholder: OutgoingRequest {
+        var placeholder = OutgoingRequest(
+            apiKey: apiKey, versions: versions, deadline: deadline, encode: { _, _ in }, complete: { _ in })
+        placeholder.maximumWait = maximumWait
+        return placeholder
     }
 
     /// Writes the body, as `Encode` describes.

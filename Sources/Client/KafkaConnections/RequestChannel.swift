@@ -32,7 +32,7 @@ struct RequestChannel {
     private struct Pending {
         let correlationId: Int32
         let version: Int16
-        let request: OutgoingRequest
+        var request: OutgoingRequest
     }
 
     /// The version for a connection that may reach any broker. A later one would cost a round trip with Kafka 4.3.
@@ -58,8 +58,16 @@ struct RequestChannel {
     /// The number of incomplete requests, sent or not.
     var load: Int { pending.count + waiting.count }
 
+    /// The incomplete requests. All of them were sent if the state is `ready`, and none otherwise.
+    var requests: [OutgoingRequest] {
+        (0..<pending.count).map { pending[$0].request } + (0..<waiting.count).map { waiting[$0] }
+    }
+
+    /// For how long the broker may hold back its next response.
+    var maximumWait: Interval { pending.first?.request.maximumWait ?? .zero }
+
     /// The versions of a request that both sides speak; nil when there is none, or nothing is agreed yet.
-    func commonVersions(_ apiKey: ApiKey, _ own: ClosedRange<Int16>) -> ClosedRange<Int16>? {
+    private func commonVersions(_ apiKey: ApiKey, _ own: ClosedRange<Int16>) -> ClosedRange<Int16>? {
         guard let theirs = supported[apiKey.rawValue] else { return nil }
         let lower = max(own.lowerBound, theirs.lowerBound)
         let upper = min(own.upperBound, theirs.upperBound)
@@ -139,14 +147,33 @@ struct RequestChannel {
     }
 
     /// Removes the unsent requests whose deadline has passed.
-    mutating func takeExpired(_ now: MonotonicTime) -> [OutgoingRequest] {
-        var expired: [OutgoingRequest] = []
+    mutating func takeExpired(_ now: MonotonicTime) -> [OutgoingRequest] { takeUnsent { $0.deadline <= now } }
+
+    /// Takes out the chosen requests, in order. The responses to those that were sent will be dropped.
+    mutating func abandon(where isChosen: (OutgoingRequest) -> Bool) -> (
+        sent: [OutgoingRequest], unsent: [OutgoingRequest]
+    ) {
+        var sent: [OutgoingRequest] = []
+        var rest = Deque<Pending>()
+        while var entry = pending.popFirst() {
+            if isChosen(entry.request) {
+                sent.append(entry.request)
+                entry.request = entry.request.placeholder
+            }
+            rest.append(entry)
+        }
+        pending = rest
+        return (sent, takeUnsent(where: isChosen))
+    }
+
+    private mutating func takeUnsent(where isChosen: (OutgoingRequest) -> Bool) -> [OutgoingRequest] {
+        var taken: [OutgoingRequest] = []
         var rest = Deque<OutgoingRequest>()
         while let request = waiting.popFirst() {
-            if request.deadline <= now { expired.append(request) } else { rest.append(request) }
+            if isChosen(request) { taken.append(request) } else { rest.append(request) }
         }
         waiting = rest
-        return expired
+        return taken
     }
 
     /// The connection is gone: takes out every request, in order. The broker may have done what was sent.

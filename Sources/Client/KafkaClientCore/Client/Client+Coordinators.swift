@@ -52,10 +52,13 @@ extension Client {
             case .failure(let error): completion(.failure(error))
             case .success(let node):
                 attempt(
-                    request, to: .node(node), timeout: deadline - loop.now, versions: versions, purpose: purpose,
+                    request, to: .node(node), route: .coordinator(of: key), timeout: deadline - loop.now,
+                    versions: versions, purpose: purpose,
                     adapt: adapt
                 ) { [weak self] outcome in
-                    if case .failure(let error) = outcome, error.isRetriable { self?.forgetCoordinator(of: key) }
+                    if case .failure(let error) = outcome, error.isRetriable, self?.coordinators[key] == node {
+                        self?.forgetCoordinator(of: key)
+                    }
                     completion(outcome)
                 }
             }
@@ -77,25 +80,21 @@ extension Client {
             }
         }
         if let known = coordinators[key] { return completion(.success(known)) }
-        attempt(
-            FindCoordinatorRequest(), to: .any, timeout: timeout,
-            adapt: { (request, version) in
-                request.keyType = key.kind.rawValue
-                if version >= 4 { request.coordinatorKeys = [key.name.text] } else { request.key = key.name.text }
-            },
-            completion: { [weak self] result in
-                completion(
-                    result.flatMap { response in
-                        let found = response.coordinators.first
-                        let code = found?.errorCode ?? response.errorCode
-                        guard code == .none else {
-                            return .failure(ClientError(code, doing: "finding the coordinator of \(key)"))
-                        }
-                        let node = found?.nodeId ?? response.nodeId
-                        self?.coordinators[key] = node
-                        return .success(node)
-                    })
-            })
+        attempt(FindCoordinatorRequest(), to: .any, timeout: timeout, adapt: key.fill) { [weak self] result in
+            guard let self else { return }
+            completion(result.flatMap { learnCoordinator(of: key, from: $0) })
+        }
+    }
+
+    /// Applies a response to FindCoordinator, and returns the coordinator's node.
+    func learnCoordinator(of key: CoordinatorKey, from response: FindCoordinatorResponse) -> Result<Int32, ClientError>
+    {
+        let found = response.coordinators.first
+        let code = found?.errorCode ?? response.errorCode
+        guard code == .none else { return .failure(ClientError(code, doing: "finding the coordinator of \(key)")) }
+        let node = found?.nodeId ?? response.nodeId
+        coordinators[key] = node
+        return .success(node)
     }
 
     /// The broker at which a coordinator was last found.
@@ -103,6 +102,14 @@ extension Client {
 
     /// A coordinator was not where it was thought to be, or cannot be reached.
     func forgetCoordinator(of key: CoordinatorKey) { coordinators[key] = nil }
+}
+
+extension CoordinatorKey {
+    /// Makes a request ask for this key's coordinator.
+    func fill(_ request: inout FindCoordinatorRequest, version: Int16) {
+        request.keyType = kind.rawValue
+        if version >= 4 { request.coordinatorKeys = [name.text] } else { request.key = name.text }
+    }
 }
 
 extension ErrorCode {

@@ -58,9 +58,10 @@ extension Client {
         let topics = session.changed.filter { seen.insert($0.partition.topic).inserted }
         // Version 13 names topics by id only.
         let versions = FetchRequestView.versions
-        let request = OutgoingRequest(
+        let maximumWait = Interval.milliseconds(Int64(parameters.maxWaitMs))
+        var request = OutgoingRequest(
             apiKey: .fetch, versions: all.contains(where: \.topicId.isZero) ? versions.lowerBound...12 : versions,
-            deadline: loop.now + .milliseconds(Int64(parameters.maxWaitMs)) + configuration.requestTimeout,
+            deadline: loop.now + maximumWait + configuration.requestTimeout,
             encode: { (writer, version) throws(EncodeError) in
                 var request = try FetchRequestWriter(
                     version: version, parameters: parameters, topicCount: topics.count, into: &writer)
@@ -88,8 +89,10 @@ extension Client {
                 try request.end(into: &writer)
             },
             complete: { completion($0.mapError(ClientError.init).flatMap { Client.read($0, of: all) }) })
+        request.maximumWait = maximumWait
+        let route = Route.leader(of: all.map(\.partition), isRepeatable: true)
         do throws(ClientError) {
-            try transmit(request, to: .node(node), purpose: .fetch)
+            try transmit(request, to: .node(node), route: route, purpose: .fetch)
         } catch {
             completion(.failure(error))
         }

@@ -166,7 +166,8 @@ private final class OffsetLookup {
             request.topics.append(entry)
         }
         let left = min(deadline - client.loop.now, client.configuration.requestTimeout)
-        client.attempt(request, to: .node(node), timeout: left) { self.handleResponse(partitions, $0) }
+        let route = Route.leader(of: partitions, isRepeatable: true)
+        client.attempt(request, to: .node(node), route: route, timeout: left) { self.handleResponse(partitions, $0) }
     }
 
     private func handleResponse(_ partitions: [TopicPartition], _ result: Result<ListOffsetsResponse, ClientError>) {

@@ -58,7 +58,8 @@ private final class PositionLookup {
         }
         let wanted = epochs.filter { cluster.partition($0.key)?.leader == leader }
         let timeout = min(client.configuration.requestTimeout, client.configuration.callTimeout)
-        client.attempt(request(forEndsOf: wanted), to: .node(leader), timeout: timeout) { [self] result in
+        let route = Route.leader(of: Array(wanted.keys), isRepeatable: true)
+        client.attempt(request(forEndsOf: wanted), to: .node(leader), route: route, timeout: timeout) { [self] result in
             do throws(ClientError) {
                 try receive(result.get(), for: Array(wanted.keys))
             } catch {

@@ -49,37 +49,53 @@ extension Client {
         attempts.start()
     }
 
-    /// Another broker may respond sooner than one that hangs, if the request changes nothing.
+    /// With at most one known broker, `SilenceMonitor` may have no other to ask. But a new connection to the same address may
+    /// respond sooner than one that hangs, as behind a load balancer.
     private func attemptTimeout(for apiKey: ApiKey, to destination: Destination) -> Interval {
-        let readOnlyKeys: Set<ApiKey> = [
-            .apiVersions, .describeCluster, .describeConfigs, .findCoordinator, .listPartitionReassignments, .metadata,
-        ]
-        return [.any, .controller].contains(destination) && readOnlyKeys.contains(apiKey)
-            ? .seconds(2) : configuration.requestTimeout
+        let mayReconnect =
+            metadata.brokers.count <= 1 && [.any, .controller].contains(destination) && apiKey.isReadOnly
+        return mayReconnect ? .seconds(2) : configuration.requestTimeout
     }
 
     /// Sends a request once.
     ///
-    /// - Parameter versions: those that `request` can be said in.
+    /// - Parameters:
+    ///   - route: why `destination` was chosen, if that is a node; by default the route that it implies.
+    ///   - maximumWait: for how long the request lets the broker wait for records.
+    ///   - versions: those that `request` can be said in.
     package func attempt<Request: KafkaRequest>(
-        _ request: Request, to destination: Destination, timeout: Interval,
+        _ request: Request, to destination: Destination, route: Route? = nil, timeout: Interval,
+        maximumWait: Interval = .zero,
         versions: ClosedRange<Int16> = Request.versions, purpose: Purpose = .general,
         adapt: @escaping (_ request: inout Request, _ version: Int16) -> Void = { (_, _) in },
         completion: @escaping (Result<Request.Response, ClientError>) -> Void
     ) {
-        let outgoing = OutgoingRequest(
-            apiKey: Request.apiKey, versions: versions, deadline: loop.now + timeout,
+        var outgoing = OutgoingRequest(
+            request, versions: versions, deadline: loop.now + timeout, adapt: adapt, completion: completion)
+        outgoing.maximumWait = maximumWait
+        do throws(ClientError) {
+            try transmit(
+                outgoing, to: destination, route: route ?? .to(destination, for: Request.apiKey), purpose: purpose)
+        } catch {
+            completion(.failure(error))
+        }
+    }
+}
+
+extension OutgoingRequest {
+    init<Request: KafkaRequest>(
+        _ request: Request, versions: ClosedRange<Int16> = Request.versions, deadline: MonotonicTime,
+        adapt: @escaping (_ request: inout Request, _ version: Int16) -> Void,
+        completion: @escaping (Result<Request.Response, ClientError>) -> Void
+    ) {
+        self.init(
+            apiKey: Request.apiKey, versions: versions, deadline: deadline,
             encode: { (writer, version) throws(EncodeError) in
                 var adapted = request
                 adapt(&adapted, version)
                 try adapted.encode(into: &writer, version: version)
             },
             complete: { completion($0.mapError(ClientError.init).flatMap(decode)) })
-        do throws(ClientError) {
-            try transmit(outgoing, to: destination, purpose: purpose)
-        } catch {
-            completion(.failure(error))
-        }
     }
 }
 

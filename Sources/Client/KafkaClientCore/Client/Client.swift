@@ -29,12 +29,13 @@ public final class Client {
 
     package let loop: any ClientLoop
     var generator: SeededGenerator
-    private var connections: [ConnectionKey: BrokerConnection] = [:]
+    var connections: [ConnectionKey: BrokerConnection] = [:]
+    private(set) lazy var silenceMonitor = SilenceMonitor(of: self)
     private(set) var isClosed = false
     private var metadataState: MetadataState
     private var observers: [(isNeeded: () -> Bool, handler: () -> Void)] = []
     /// How many connections for fetches have ended after they were ready. A broker may have restarted at each of them.
-    private(set) var disconnectCount = 0
+    var disconnectCount = 0
     /// Where coordinators were last found.
     var coordinators: [CoordinatorKey: Int32] = [:]
     /// Until when each broker has throttled the connection on which `SessionlessTake` fetches.
@@ -43,20 +44,6 @@ public final class Client {
     public var onConnectionChange: ((ConnectionChange) -> Void)?
     /// Called for each `refused` error. Calls fail with it, but producers and consumers keep requesting metadata.
     public var onRefusal: ((ClientError) -> Void)?
-
-    /// A fetch waits on the broker for data, and a broker serves a connection's requests one after another: it gets a
-    /// connection of its own, so that nothing else waits behind it.
-    package enum Purpose: Hashable {
-        case general
-        case fetch
-        /// Joining a group waits for its other members.
-        case group
-    }
-
-    private struct ConnectionKey: Hashable {
-        let endpoint: BrokerAddress
-        let purpose: Purpose
-    }
 
     /// - Parameter seed: for the randomness of waits and choices.
     public init(loop: any ClientLoop, configuration: ClientConfiguration, seed: UInt64) {
@@ -76,88 +63,10 @@ public final class Client {
         guard !isClosed else { return }
         isClosed = true
         if let timer = metadataState.timer { loop.cancel(timer) }
+        silenceMonitor.stop()
         for connection in connections.values { connection.shut() }
         connections = [:]
         observers = []
-    }
-}
-
-// MARK: - Connections
-
-extension Client {
-    /// Sends a request once, to the broker that `destination` means now.
-    ///
-    /// - Throws: what kept it from being sent; `request.complete` is not called then.
-    func transmit(
-        _ request: OutgoingRequest, to destination: Destination, purpose: Purpose = .general
-    ) throws(ClientError) {
-        guard !isClosed else { throw ClientError(.closed, "the client is closed") }
-        guard let connection = connection(for: destination, purpose) else {
-            refreshMetadata()
-            throw ClientError(.leaderUnavailable, "\(destination.name) is not known")
-        }
-        connection.send(request)
-    }
-
-    /// The versions of a request that the broker at `destination` and this client both speak; nil when that is not known
-    /// yet, or there is none.
-    func commonVersions(
-        _ apiKey: ApiKey, _ own: ClosedRange<Int16>, at destination: Destination, purpose: Purpose
-    ) -> ClosedRange<Int16>? {
-        connection(for: destination, purpose)?.commonVersions(apiKey, own)
-    }
-
-    private func connection(for destination: Destination, _ purpose: Purpose) -> BrokerConnection? {
-        switch destination {
-        case .any: anyConnection(purpose)
-        case .controller:
-            metadata.controllerId.flatMap { metadata.brokers[$0] }.map { connection(to: $0.endpoint, purpose) }
-                ?? anyConnection(purpose)
-        case .node(let id): metadata.brokers[id].map { connection(to: $0.endpoint, purpose) }
-        case .leader(let partition): metadata.leader(of: partition).map { connection(to: $0.endpoint, purpose) }
-        }
-    }
-
-    /// The best of the known brokers; when all of them fail, the bootstrap servers are tried again too.
-    private func anyConnection(_ purpose: Purpose) -> BrokerConnection? {
-        var candidates = metadata.brokers.values.map { connection(to: $0.endpoint, purpose) }
-        if candidates.allSatisfy({ $0.rank >= 3 }) {
-            candidates += configuration.bootstrapServers.map { connection(to: $0, purpose) }
-        }
-        candidates.shuffle(using: &generator)
-        return candidates.min { ($0.rank, $0.load) < ($1.rank, $1.load) }
-    }
-
-    private func connection(to endpoint: BrokerAddress, _ purpose: Purpose) -> BrokerConnection {
-        let key = ConnectionKey(endpoint: endpoint, purpose: purpose)
-        if let known = connections[key] { return known }
-        let connection = BrokerConnection(
-            endpoint: endpoint, loop: loop, configuration: configuration.connection, seed: generator.next())
-        var isReady = false
-        connection.onReady = { [weak self] in
-            isReady = true
-            self?.onConnectionChange?(.ready(endpoint))
-        }
-        connection.onRequestsLost = { [weak self] in self?.onConnectionChange?(.failed(endpoint, reason: $0)) }
-        connection.onRefusal = { [weak self] in self?.onRefusal?(ClientError(.refused, "\(endpoint): \($0)")) }
-        // A broker that goes away often takes leaderships with it.
-        connection.onDisconnect = { [weak self] _ in
-            if isReady, purpose == .fetch { self?.disconnectCount += 1 }
-            isReady = false
-            guard let self, !metadata.topics.isEmpty else { return }
-            refreshMetadata()
-        }
-        connections[key] = connection
-        return connection
-    }
-
-    /// Closes connections to addresses that the cluster no longer has.
-    private func pruneConnections() {
-        let known = Set(metadata.brokers.values.map(\.endpoint)).union(configuration.bootstrapServers)
-        for (key, connection) in connections where !known.contains(key.endpoint) && connection.load == 0 {
-            connection.shut()
-            connections[key] = nil
-        }
     }
 }
 

@@ -156,8 +156,9 @@ extension Producer {
                 return insertions
             },
             complete: { [weak self] in self?.finished(batches, at: node, result: $0.mapError(ClientError.init)) })
+        let route = Route.leader(of: batches.map(\.partition), isRepeatable: configuration.isIdempotent)
         do throws(ClientError) {
-            try client.transmit(request, to: .node(node))
+            try client.transmit(request, to: .node(node), route: route)
         } catch {
             finished(batches, at: node, result: .failure(error))
         }

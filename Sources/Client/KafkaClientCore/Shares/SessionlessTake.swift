@@ -126,7 +126,11 @@ package final class SessionlessTake {
         request.maxWaitMs = Int32(clamping: wait.milliseconds)
         request.maxBytes = 1 << 20
         request.topics[0].partitions.shuffle(using: &client.generator)
-        client.attempt(request, to: .node(leader.node), timeout: wait + Self.responseTimeout, purpose: .fetch) {
+        let route = Route.leader(of: leader.partitions.compactMap(client.partition), isRepeatable: false)
+        client.attempt(
+            request, to: .node(leader.node), route: route, timeout: wait + Self.responseTimeout, maximumWait: wait,
+            purpose: .fetch
+        ) {
             [self] result in
             switch result {
             case .failure(let error): completion(.failure(error))

@@ -77,7 +77,8 @@ final class ShareSession {
         let isLast = onClose != nil && !sent.hasRenewal
         request.shareSessionEpoch = isLast ? ShareSessionEpoch.final : epoch
         consumer.client.attempt(
-            request, to: .node(node), timeout: consumer.client.configuration.requestTimeout, purpose: .fetch
+            request, to: .node(node), route: route(consumer), timeout: consumer.client.configuration.requestTimeout,
+            purpose: .fetch
         ) { [weak consumer, self] result in
             guard let consumer, let response = check(result, code: \.errorCode, consumer: consumer) else { return }
             settle(response.errors, consumer)
@@ -96,8 +97,11 @@ final class ShareSession {
         request.batchSize = consumer.demand
         partitions = wanted
         let fetchedAt = consumer.client.loop.now
-        let timeout = consumer.client.configuration.requestTimeout + .milliseconds(Int64(Self.fetchWaitMs))
-        consumer.client.attempt(request, to: .node(node), timeout: timeout, purpose: .fetch) {
+        let wait = Interval.milliseconds(Int64(Self.fetchWaitMs))
+        let timeout = consumer.client.configuration.requestTimeout + wait
+        consumer.client.attempt(
+            request, to: .node(node), route: route(consumer), timeout: timeout, maximumWait: wait, purpose: .fetch
+        ) {
             [weak consumer, self] result in
             guard let consumer, let response = check(result, code: \.errorCode, consumer: consumer) else { return }
             let rows = response.rows
@@ -110,6 +114,11 @@ final class ShareSession {
                 pauses: rows.contains { $1.errorCode != .none } && rows.allSatisfy { $1.acquiredRecords.isEmpty },
                 consumer)
         }
+    }
+
+    /// A request is not repeatable, because the records that it acquires count as delivered.
+    private func route(_ consumer: ShareConsumer) -> Route {
+        .leader(of: partitions.union(sent.partitions).compactMap(consumer.client.partition), isRepeatable: false)
     }
 
     private func deliver(

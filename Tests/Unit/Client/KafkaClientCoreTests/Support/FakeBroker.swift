@@ -52,6 +52,9 @@ final class FakeBroker: ScriptedBroker {
     /// Where Metadata says that partitions are led; by default here.
     var leaders: [TopicPartition: (node: Int32, epoch: Int32)] = [:]
     var otherNodes: [Int32: BrokerAddress] = [:]
+    var clusterID: String?
+    /// The node as which it serves the present request, if it stands for several.
+    var servingNode: Int32 = 1
     var transactions = FakeTransactionCoordinator()
     /// Requests as they came, but for ApiVersions.
     private(set) var received: [(key: ApiKey, version: Int16)] = []
@@ -111,7 +114,13 @@ final class FakeBroker: ScriptedBroker {
     ) throws -> Reply {
         var cursor = ByteCursor(body)
         switch key {
-        case .apiVersions: try writeVersions(version, into: &writer)
+        case .apiVersions:
+            let request = try ApiVersionsRequest(from: &cursor, version: version)
+            if let expected = request.clusterId, expected != clusterID || request.nodeId != servingNode {
+                try ApiVersionsResponse(errorCode: .rebootstrapRequired).encode(into: &writer, version: version)
+            } else {
+                try writeVersions(version, into: &writer)
+            }
         case .metadata:
             try metadata(try MetadataRequest(from: &cursor, version: version)).encode(into: &writer, version: version)
         case .findCoordinator:
@@ -175,6 +184,7 @@ final class FakeBroker: ScriptedBroker {
             }
         }
         var response = MetadataResponse()
+        response.clusterId = clusterID
         response.controllerId = 1
         for (node, endpoint) in [(Int32(1), endpoint)] + otherNodes.map({ ($0.key, $0.value) }) {
             var broker = MetadataResponse.MetadataResponseBroker()
