@@ -151,11 +151,11 @@ let clusterTargets: [Target] = [
         "Cluster/Metadata",
         ["Bytes", "Clocks", "Cryptography", "MartletCollections", "MartletConfiguration", "SASL", "TextFormats"],
         development: .speed, release: .size),
-    tests("Cluster/Metadata", ["Bytes", "MartletCollections", "MartletConfiguration", "SASL"]),
+    tests("Cluster/Metadata", ["Bytes", "Clocks", "MartletCollections", "MartletConfiguration", "SASL"]),
     library(
         "Cluster/Controller",
         [
-            "Authorization", "BugInjection", "Bytes", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "Authorization", "BugInjection", "Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "MartletConfiguration", "Metadata", "Networking", "RegularExpressions", "SASL",
         ], release: .size),
     tests(
@@ -164,6 +164,8 @@ let clusterTargets: [Target] = [
             "Authorization", "Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "MartletCollections",
             "MartletConfiguration", "Metadata", "MirrorController", "Mirroring",
         ]),
+    library("Cluster/BrokerHealth", ["BugInjection", "Bytes", "Clocks", "Metadata"], release: .size),
+    tests("Cluster/BrokerHealth", ["Bytes", "Clocks", "Metadata"]),
     library(
         "Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "Metadata"],
         release: .size),
@@ -179,7 +181,8 @@ let clusterTargets: [Target] = [
     library(
         "Cluster/ControlPlane",
         [
-            "Authorization", "BrokerCore", "BugInjection", "Bytes", "Controller", "EmbeddedStore", "EtcdGateway",
+            "Authorization", "BrokerCore", "BrokerHealth", "BugInjection", "Bytes", "Controller", "EmbeddedStore",
+            "EtcdGateway",
             "EtcdStore", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions",
             "Quotas", "Replication", "Runtime", "SASL", "TLS",

@@ -7,7 +7,8 @@ struct ModuleGraph {
 
     /// The modules that decide. They do no I/O, and are given the time and randomness.
     static let cores: Set = [
-        "Authorization", "AvroSchemas", "Balancing", "Controller", "Coordination", "EtcdStore", "GroupCoordinator",
+        "Authorization", "AvroSchemas", "Balancing", "BrokerHealth", "Controller", "Coordination", "EtcdStore",
+        "GroupCoordinator",
         "JSONSchemas", "KerberosPrincipals", "LagHistory", "MirrorController", "OpenIDConnect",
         "LogStorage", "MartletConfiguration", "Metadata", "Mirroring", "ObjectStorage", "Quotas", "Records",
         "RemoteStorage", "Replication", "SASL", "SchemaCore", "SchemaRegistry", "ShareDelivery",

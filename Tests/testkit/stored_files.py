@@ -62,6 +62,7 @@ DIRECTORY_FILES = [
     FileKind("broker-incarnations"),
     FileKind("cleaner-offset-checkpoint"),
     FileKind("deleted-offset-checkpoint"),
+    FileKind("disk-probe"),
     FileKind("log-start-offset-checkpoint"),
     FileKind("meta.properties"),
     FileKind("meta.properties.copy"),

@@ -33,6 +33,7 @@ package final class ControllerService: ShardService {
             ServedApi(.unregisterBroker, UnregisterBrokerHandler.handle),
             ServedApi(.unregisterController, UnregisterControllerHandler.handle),
             ServedApi(.listConfigResources, ListConfigResourcesHandler.handle),
+            ServedApi(.alterDemotion, AlterDemotionHandler.handle),
         ]
     }
 }

@@ -4,7 +4,7 @@ import MartletConfiguration
 import MartletLogging
 import MartletMetadata
 
-/// Logs what each change of the metadata did to topics, settings and quotas, and elections that may lose records.
+/// Logs what each change of the metadata did to topics, settings and quotas, demotions, and elections that may lose records.
 struct MetadataChangeLogger {
     /// How many bytes of a name or value are logged. Clients may send values as long as a request.
     private static let textLimit = 256
@@ -17,6 +17,7 @@ struct MetadataChangeLogger {
 
     mutating func record(_ delta: ClusterDelta, at now: MonotonicTime) {
         logElections(delta, at: now)
+        logDemotions(delta)
         guard log.logger.isEnabled(.info) else { return }
         for (id, name) in delta.removedTopics.sorted(by: { $0.value < $1.value }) {
             log.info(
@@ -35,6 +36,28 @@ struct MetadataChangeLogger {
 
     /// Logs how many lines the rate limit dropped in the last second. To be called at regular intervals.
     mutating func settle(at now: MonotonicTime) { log.settle(at: now) }
+
+    /// These lines bypass the limit of the rate, since there are few of them.
+    private func logDemotions(_ delta: ClusterDelta) {
+        for id in delta.changedBrokers.sorted() {
+            guard let broker = delta.image.brokers[id], broker.demotion != delta.base.brokers[id]?.demotion else {
+                continue
+            }
+            var metadata: LogMetadata = ["broker": LogValue(id.rawValue)]
+            guard let demotion = broker.demotion else {
+                log.logger.info(
+                    "the demotion of a broker has ended: it rejoins the in-sync replicas", metadata: metadata)
+                continue
+            }
+            metadata["reason"] = "\(demotion.reason)"
+            if let evidence = demotion.evidence {
+                metadata["symptom"] = "\(evidence.symptom.name)"
+                metadata["witnesses"] = "\(evidence.witnesses.map(\.description).joined(separator: ","))"
+                metadata["wait_ms"] = LogValue(evidence.wait.milliseconds)
+            }
+            log.logger.warning("a broker is demoted: others take over its partitions", metadata: metadata)
+        }
+    }
 
     private mutating func logElections(_ delta: ClusterDelta, at now: MonotonicTime) {
         var unclean: [String] = []

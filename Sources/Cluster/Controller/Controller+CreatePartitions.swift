@@ -69,7 +69,7 @@ extension Controller {
         if let manual = try manualAssignments(wanted, adding: count - present, width: width, from: present) {
             assignments = manual
         } else {
-            assignments = try ReplicaPlacement(image.brokers.values).place(
+            assignments = try ReplicaPlacement(image.brokers).place(
                 partitions: count - present, replicationFactor: width, using: &generator)
         }
         return assignments.enumerated().map { index, replicas in

@@ -112,7 +112,7 @@ private struct TopicCreation {
         defaultPartitionCount = controller.defaultPartitionCount
         defaultReplicationFactor = controller.defaultReplicationFactor
         settings = controller.topicSettings
-        placement = ReplicaPlacement(controller.image.brokers.values)
+        placement = ReplicaPlacement(controller.image.brokers)
     }
 
     mutating func create(

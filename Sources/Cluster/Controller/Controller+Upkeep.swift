@@ -6,9 +6,9 @@ extension Controller {
     /// The largest number of partitions that one call of `upkeep` changes. The next call goes on.
     static let maximumPartitionsPerUpkeep = 1_000
 
-    /// Background maintenance: leaders for partitions that have a candidate, completed reassignments, more replicas for
-    /// internal topics as brokers join, and preferred leaders. Empty if there is nothing to do, and for a broker that
-    /// is alone.
+    /// Background maintenance: leaders for partitions that have a candidate, completed reassignments, in-sync replicas without
+    /// demoted brokers, more replicas for internal topics as brokers join, and preferred leaders. Empty if there is nothing
+    /// to do, and for a broker that is alone.
     ///
     /// - Parameter balancesLeaders: whether leaderships return to the preferred replicas now. Kafka does that every
     ///   `leader.imbalance.check.interval.seconds`. `auto.leader.rebalance.enable` can turn it off.
@@ -19,7 +19,7 @@ extension Controller {
         let repairs = changePartitions(
             of: image.topics.all, balances ? .preferred : .available, limit: Controller.maximumPartitionsPerUpkeep,
             where: { state in
-                if state.leader == .none || state.isReassigning { return true }
+                if state.leader == .none || state.isReassigning || hasDemotedReplicaInSync(state) { return true }
                 guard balances, let preferred = state.replicas.first, preferred != state.leader else { return false }
                 return state.inSyncReplicas.contains(preferred) && image.isActive(preferred)
             })
@@ -35,7 +35,7 @@ extension Controller {
         for name in ClusterDefaults.internalFactors.keys.sorted() {
             guard let topic = image.topics[name], chosenReplicationFactor(ofInternal: name) == nil else { continue }
             let wanted = min(active, ClusterDefaults.automaticFactor)
-            let brokers = placement ?? ReplicaPlacement(image.brokers.values)
+            let brokers = placement ?? ReplicaPlacement(image.brokers)
             placement = brokers
             var turn = 0
             records += changePartitions(

@@ -22,6 +22,7 @@ extension Outcome {
 
 extension AlterClientQuotasResponse.EntryData: Outcome {}
 extension AlterConfigsResponse.AlterConfigsResourceResponse: Outcome {}
+extension AlterDemotionResponse: Outcome {}
 extension AlterPartitionReassignmentsResponse.ReassignablePartitionResponse: Outcome {}
 extension AlterPartitionReassignmentsResponse: Outcome {}
 extension AlterShareGroupOffsetsResponse: Outcome {}

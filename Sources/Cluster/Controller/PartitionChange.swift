@@ -20,10 +20,12 @@ struct ElectionRules {
     var brokers: [NodeID: BrokerImage]
 
     func isActive(_ id: NodeID) -> Bool { brokers[id]?.isActive ?? false }
+
+    func isDemoted(_ id: NodeID) -> Bool { brokers[id]?.demotion != nil }
 }
 
-/// A change of one partition. The caller changes `state`; `conclude` completes a reassignment, keeps the eligible leader
-/// replicas, elects a leader where one is needed, and raises the epochs.
+/// A change of one partition. The caller changes `state`; `conclude` completes a reassignment, removes demoted replicas,
+/// keeps the eligible leader replicas, elects a leader where one is needed, and raises the epochs.
 struct PartitionChange {
     enum Election: Equatable {
         /// The leader stays if it can.
@@ -63,6 +65,7 @@ struct PartitionChange {
     /// Returns the partition's next state; nil if it stays as it is.
     mutating func conclude(_ rules: ElectionRules, _ election: Election = .available) -> PartitionState? {
         completeReassignment(rules)
+        removeDemotedReplicas(rules)
         keepEligibleReplicas(rules)
         elect(rules, election)
         updateElectionResult()
@@ -108,6 +111,18 @@ struct PartitionChange {
         state.inSyncReplicas = inSync
         state.addingReplicas = []
         state.removingReplicas = []
+    }
+
+    /// Removes demoted brokers from the in-sync replicas, as long as the floor of active ones remains.
+    private mutating func removeDemotedReplicas(_ rules: ElectionRules) {
+        // Without a leader, the in-sync replicas are the candidates of an election that compares logs.
+        guard state.leader != .none else { return }
+        let minimum = state.minimumInSyncReplicas(rules.minimumInSyncReplicas)
+        let floor = PlantedBug.demotionIgnoresFloor.isOn ? 1 : Demotion.floor(minimumInSyncReplicas: minimum)
+        for id in state.inSyncReplicas where rules.isDemoted(id) {
+            let remaining = state.inSyncReplicas.count { $0 != id && rules.isActive($0) }
+            if remaining >= floor { removeInSync(id) }
+        }
     }
 
     /// A replica that leaves the in-sync replicas stays eligible while fewer than the minimum are in sync: the high
@@ -167,7 +182,8 @@ struct PartitionChange {
     /// A replica that has every acknowledged record, and may lead: one in sync, or an eligible one if none is in sync.
     private func candidate(_ rules: ElectionRules, _ election: Election) -> NodeID? {
         let complete = state.inSyncReplicas.isEmpty ? state.eligibleLeaderReplicas : state.inSyncReplicas
-        let able = state.replicas.filter { complete.contains($0) && rules.isActive($0) }
+        let active = state.replicas.filter { complete.contains($0) && rules.isActive($0) }
+        let able = PlantedBug.demotedBrokerKeepsLeading.isOn ? active : rules.brokers.avoidingDemoted(active)
         if election == .preferred, let first = able.first, first == state.replicas.first { return first }
         if able.contains(before.leader) { return before.leader }
         if let first = able.first { return first }

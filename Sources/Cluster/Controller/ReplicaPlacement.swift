@@ -6,7 +6,7 @@ import MartletMetadata
 ///
 /// Leaders take turns from a random start. The followers of a leader are shifted by one in each round, so that partitions
 /// with the same leader have different followers. A rack gets a second replica of a partition only when each rack has one;
-/// brokers without a rack are together in one. Fenced and stopping brokers are used only where a rack has no other.
+/// brokers without a rack are together in one. Fenced, stopping and demoted brokers are used only where a rack has no other.
 struct ReplicaPlacement {
     private struct Candidate {
         let id: NodeID
@@ -20,12 +20,13 @@ struct ReplicaPlacement {
     private let inactive: [Candidate]
     private let rackCount: Int
 
-    init(_ brokers: some Sequence<BrokerImage>) {
-        let brokers = brokers.sorted { $0.id < $1.id }
+    init(_ registered: [NodeID: BrokerImage]) {
+        let leaders = Set(registered.avoidingDemoted(registered.values.filter(\.isActive).map(\.id)))
+        let brokers = registered.values.sorted { $0.id < $1.id }
         let racks = Set(brokers.map(\.registration.rack)).sorted { ($0 ?? "") < ($1 ?? "") }
         let numbers = Dictionary(uniqueKeysWithValues: zip(racks, 0...))
         let candidates = brokers.map {
-            Candidate(id: $0.id, rack: numbers[$0.registration.rack] ?? 0, isActive: $0.isActive)
+            Candidate(id: $0.id, rack: numbers[$0.registration.rack] ?? 0, isActive: leaders.contains($0.id))
         }
         active = ReplicaPlacement.alternate(candidates.filter(\.isActive))
         inactive = candidates.filter { !$0.isActive }

@@ -44,7 +44,7 @@ extension ClusterImage {
         let inSync = replicas.filter(isActive)
         return PartitionState(
             replicas: replicas, directories: replicas.map(directory), inSyncReplicas: inSync,
-            leader: inSync.first ?? .none)
+            leader: brokers.avoidingDemoted(inSync).first ?? .none)
     }
 
     /// The log directory of a broker that has only one. With several directories the broker chooses one itself.

@@ -47,12 +47,13 @@ extension MetadataRecord {
         if case .producerIds = self { true } else { isUrgent }
     }
 
-    /// Whether the record keeps partitions available (registrations, fences, elections, changes of in-sync replicas),
+    /// Whether the record keeps partitions available (registrations, fences, demotions, elections, changes of in-sync replicas),
     /// or frees space.
     var isUrgent: Bool {
         switch self {
         case .brokerRegistration, .brokerFencing, .brokerUnregistration, .partition, .leaderEpochRise, .topicRemoval:
             true
+        case .demotion: true
         // A right can always be taken away.
         case .acl(let record): record.isRemoval || record.rule.permission == .deny
         case .account(.credentialRemoval), .account(.tokenRemoval): true

@@ -49,6 +49,11 @@ extension BrokerSetting<Bool> {
             "martlet.metadata.store.compact", true,
             about: "Whether old revisions in etcd are deleted; false if other programs need the history of this etcd."))
 
+    public static let demotionEnable = Self(
+        boolean(
+            "martlet.demotion.enable", true, update: .clusterWide,
+            about: "Whether the other brokers take over the partitions of a broker that is slow, blocked or cut off."))
+
     public static let autoLeaderRebalanceEnable = Self(
         boolean(
             "auto.leader.rebalance.enable", true,
@@ -56,6 +61,12 @@ extension BrokerSetting<Bool> {
 }
 
 extension BrokerSetting<Int64> {
+    public static let demotionWaitMs = Self(
+        long(
+            "martlet.demotion.wait.ms", 30_000, .atLeast(1), update: .clusterWide,
+            about: "Milliseconds without symptoms after which a broker's demotion ends; each relapse doubles the wait, "
+                + "up to 20 times this value."))
+
     public static let electionWaitMs = Self(
         long(
             "martlet.election.wait.ms", 30_000, .atLeast(-1), update: .clusterWide,
@@ -87,5 +98,5 @@ extension BrokerKeys {
         .metadataStore, .metadataStoreUser, .metadataStorePasswordFile, .metadataStoreCaFile,
         .metadataStoreCertificateFile, .metadataStoreKeyFile, .metadataStoreCompact, .diskTimeoutMs,
         .interBrokerListenerName, .securityInterBrokerProtocol, .replicaSelectorClass, .autoLeaderRebalanceEnable,
-        .leaderImbalanceCheckIntervalSeconds, .electionWaitMs)
+        .leaderImbalanceCheckIntervalSeconds, .electionWaitMs, .demotionEnable, .demotionWaitMs)
 }

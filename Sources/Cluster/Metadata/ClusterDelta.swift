@@ -120,15 +120,17 @@ public struct ClusterDelta: Sendable {
         case .formatLevel(let level):
             image.formatLevel = level
             featuresChanged = true
-        case .brokerRegistration(let record):
-            image.brokers[record.brokerId] = BrokerImage(registration: record)
-            changedBrokers.insert(record.brokerId)
+        case .brokerRegistration(let record): apply(record)
         case .brokerFencing(let record): try apply(record)
         case .brokerUnregistration(let record):
             guard image.brokers[record.brokerId]?.epoch == record.brokerEpoch else {
                 throw .unknownBroker(record.brokerId)
             }
             image.brokers[record.brokerId] = nil
+            changedBrokers.insert(record.brokerId)
+        case .demotion(let record):
+            guard image.brokers[record.brokerId] != nil else { throw .unknownBroker(record.brokerId) }
+            image.brokers[record.brokerId]?.demotion = record.demotion
             changedBrokers.insert(record.brokerId)
         case .topic(let record): try apply(record)
         case .partition: preconditionFailure("partition records are applied above")
@@ -151,6 +153,17 @@ public struct ClusterDelta: Sendable {
             image.remote.apply(record, topics: image.topics)
             remoteChanged = true
         }
+    }
+
+    /// The symptoms of an earlier process say nothing about a new one, so a restart ends an automatic demotion.
+    private mutating func apply(_ record: BrokerRegistrationRecord) {
+        var broker = BrokerImage(registration: record)
+        if let previous = image.brokers[record.brokerId], let demotion = previous.demotion {
+            let isSameProcess = previous.registration.incarnationId == record.incarnationId
+            if isSameProcess || !demotion.isAutomatic { broker.demotion = demotion }
+        }
+        image.brokers[record.brokerId] = broker
+        changedBrokers.insert(record.brokerId)
     }
 
     private mutating func apply(_ record: BrokerFencingRecord) throws(MetadataReplayError.Reason) {

@@ -5,6 +5,8 @@ import MartletConfiguration
 /// A registered broker.
 public struct BrokerImage: Sendable, Equatable {
     public internal(set) var registration: BrokerRegistrationRecord
+    /// nil unless the broker is demoted. A demoted broker may be active all the same.
+    public internal(set) var demotion: Demotion?
 
     public var id: NodeID { registration.brokerId }
     public var epoch: BrokerEpoch { registration.brokerEpoch }
@@ -82,8 +84,11 @@ public struct ClusterImage: Sendable, Equatable {
     public var hasEligibleReplicas: Bool { (features[ClusterImage.eligibleReplicasFeature] ?? 0) > 0 }
 
     /// The broker that runs background maintenance, and that clients take for the controller: the one with the lowest
-    /// id among those that are not fenced. `none` if all are fenced.
-    public var controllerID: NodeID { brokers.values.filter { !$0.isFenced }.map(\.id).min() ?? .none }
+    /// id among those that are not fenced. A demoted one is the last choice. `none` if all are fenced.
+    public var controllerID: NodeID {
+        let unfenced = brokers.values.filter { !$0.isFenced }.map(\.id)
+        return brokers.avoidingDemoted(unfenced).min() ?? .none
+    }
 
     /// Whether a broker is registered, and neither fenced nor stopping.
     public func isActive(_ id: NodeID) -> Bool { brokers[id]?.isActive ?? false }
@@ -129,6 +134,9 @@ public struct ClusterImage: Sendable, Equatable {
         }
         for broker in brokers.values.sorted(by: { $0.id < $1.id }) {
             records.append(.brokerRegistration(broker.registration))
+            if let demotion = broker.demotion {
+                records.append(.demotion(DemotionRecord(brokerId: broker.id, demotion: demotion)))
+            }
         }
         for topic in topics.all.sorted(by: { $0.name < $1.name }) {
             records.append(.topic(TopicRecord(name: topic.name, id: topic.id)))

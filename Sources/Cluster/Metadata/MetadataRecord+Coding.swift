@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletConfiguration
 
 /// The error for bytes that are not a metadata record of this version.
@@ -18,6 +19,7 @@ private enum RecordType: UInt16 {
     case brokerFencing = 3
     case brokerUnregistration = 4
     case formatLevel = 5
+    case demotion = 6
     case topic = 10
     case partition = 11
     case topicRemoval = 12
@@ -56,6 +58,7 @@ extension MetadataRecord {
         case .brokerRegistration: .brokerRegistration
         case .brokerFencing: .brokerFencing
         case .brokerUnregistration: .brokerUnregistration
+        case .demotion: .demotion
         case .topic: .topic
         case .partition: .partition
         case .topicRemoval: .topicRemoval
@@ -102,6 +105,7 @@ extension MetadataRecord {
         case .brokerRegistration(let record): record.encode(into: &writer)
         case .brokerFencing(let record): record.encode(into: &writer)
         case .brokerUnregistration(let record): record.encode(into: &writer)
+        case .demotion(let record): record.encode(into: &writer)
         case .topic(let record): record.encode(into: &writer)
         case .partition(let record): record.encode(into: &writer)
         case .topicRemoval(let record): writer.write(record.topicId)
@@ -157,6 +161,7 @@ extension MetadataRecord {
         case .brokerRegistration: .brokerRegistration(try BrokerRegistrationRecord(version, from: &cursor))
         case .brokerFencing: .brokerFencing(try BrokerFencingRecord(version, from: &cursor))
         case .brokerUnregistration: .brokerUnregistration(try BrokerUnregistrationRecord(from: &cursor))
+        case .demotion: .demotion(try DemotionRecord(from: &cursor))
         case .topic: .topic(try TopicRecord(from: &cursor))
         case .partition: .partition(try PartitionRecord(version, from: &cursor))
         case .topicRemoval: .topicRemoval(TopicRemovalRecord(topicId: try cursor.uuid()))
@@ -279,6 +284,42 @@ extension BrokerUnregistrationRecord {
     fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
         brokerId = NodeID(try cursor.int32())
         brokerEpoch = BrokerEpoch(try cursor.int64())
+    }
+}
+
+extension DemotionRecord {
+    fileprivate func encode(into writer: inout ByteWriter) {
+        writer.write(brokerId.rawValue)
+        writer.write(demotion != nil)
+        guard let demotion else { return }
+        writer.write(demotion.time.timestamp)
+        writer.write(demotion.evidence != nil)
+        demotion.evidence?.encode(into: &writer)
+    }
+
+    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+        brokerId = NodeID(try cursor.int32())
+        let isDemoted = try cursor.bool()
+        guard isDemoted else { return }
+        let time = WallTime(timestamp: try cursor.int64())
+        let evidence = try cursor.bool() ? try Demotion.Evidence(from: &cursor) : nil
+        demotion = Demotion(time: time, evidence: evidence)
+    }
+}
+
+extension Demotion.Evidence {
+    fileprivate func encode(into writer: inout ByteWriter) {
+        writer.write(symptom.rawValue)
+        writer.write(measurement.nanoseconds)
+        writer.writeBrokers(witnesses)
+        writer.write(wait.nanoseconds)
+    }
+
+    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+        guard let symptom = Symptom(rawValue: try cursor.int8()) else { throw .unsupportedVersion }
+        self.init(
+            symptom: symptom, measurement: .nanoseconds(try cursor.int64()), witnesses: try cursor.brokers(),
+            wait: .nanoseconds(try cursor.int64()))
     }
 }
 

@@ -10,6 +10,7 @@ public enum MetadataRecord: Sendable, Equatable {
     case brokerRegistration(BrokerRegistrationRecord)
     case brokerFencing(BrokerFencingRecord)
     case brokerUnregistration(BrokerUnregistrationRecord)
+    case demotion(DemotionRecord)
     case topic(TopicRecord)
     case partition(PartitionRecord)
     case topicRemoval(TopicRemovalRecord)

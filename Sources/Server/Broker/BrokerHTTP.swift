@@ -21,6 +21,11 @@ enum BrokerHTTP {
                 responder.respond(readiness(status))
                 return
             }
+            // A blocked shard would never respond.
+            guard status.health.problems(at: .current()).isEmpty else {
+                responder.respond(.json(describe(status), status: .serviceUnavailable))
+                return
+            }
             shard.post(.call { responder.respond(replication(of: $0.view)) })
         }
         for service in serviceRoutes { service.add(to: &routes, limits: &limits) }
@@ -49,20 +54,25 @@ enum BrokerHTTP {
         return routes
     }
 
-    /// Status 200 once the broker serves clients, else 503. The body has the progress of the start, and the problems
-    /// with which the broker goes on.
+    /// Status 200 once the broker serves clients, else 503.
     private static func readiness(_ status: BrokerStatus) -> HTTPResponse {
+        .json(describe(status), status: status.phase == .running ? .ok : .serviceUnavailable)
+    }
+
+    /// JSON with the progress of the start, and the problems with which the broker goes on.
+    private static func describe(_ status: BrokerStatus) -> String {
         let phase = status.phase
         let logs = status.progress.logs
-        let troubles = status.troubles
-        let name = phase == .running && !troubles.isEmpty ? "degraded" : phase.name
-        let problems = troubles.map { "\"\($0.description)\"" }.joined(separator: ",")
-        let json = """
+        var problems = status.troubles.map(\.description)
+        // The ticks of a start or a stop may be long.
+        if phase == .running { problems += status.health.problems(at: .current()) }
+        let name = phase == .running && !problems.isEmpty ? "degraded" : phase.name
+        let list = problems.map { "\"\($0)\"" }.joined(separator: ",")
+        return """
             {"status":"\(name)","logs":{"found":\(logs.found),"open":\(logs.open),"failed":\(logs.failed)},\
-            "startMilliseconds":\(status.startDuration.milliseconds),"problems":[\(problems)]}
+            "startMilliseconds":\(status.startDuration.milliseconds),"problems":[\(list)]}
 
             """
-        return .json(json, status: phase == .running ? .ok : .serviceUnavailable)
     }
 
     /// Status 200 if this broker has caught up, so that another one may be restarted.

@@ -25,6 +25,7 @@ struct BrokerStartup {
     private let failed: @Sendable (StartupError) -> Void
     private let https: HTTPSecurity
     private let kerberos: [KerberosAuthority]
+    private let shardCount: Int
     private let descriptorLimit = ProcessSetup.raiseDescriptorLimit()
     private var descriptors: DescriptorShares { DescriptorShares(limit: descriptorLimit, configuration: configuration) }
     private let log = Logger(label: "broker")
@@ -48,6 +49,8 @@ struct BrokerStartup {
         self.configuration = configuration
         self.fileSystem = fileSystem
         self.build = build
+        shardCount =
+            configuration.shardCount ?? BrokerConfiguration.defaultShardCount(processors: ProcessSetup.processorCount)
         https = try HTTPSecurity(configuration)
         kerberos = try KerberosAuthority.all(for: configuration.sasl)
         if let store = configuration.metadataStore {
@@ -79,7 +82,10 @@ struct BrokerStartup {
         in directories: OpenedDirectories, threads: inout StartedThreads,
         completion: @escaping @Sendable (StartedBroker.Outcome) -> Void
     ) throws -> StartedBroker {
-        let status = BrokerStatus(failed: failed)
+        for (index, directory) in directories.all.enumerated() {
+            threads.probes.append(try DiskProbe(index: index, path: directory.path, fileSystem: fileSystem))
+        }
+        let status = BrokerStatus(health: LocalHealth(shardCount: shardCount, probes: threads.probes), failed: failed)
         let serviceRoutes = brokerServices.compactMap { $0.makeRoutes(configuration, limits: descriptors.http) }
         let firstShard = PublishedValue<Mailbox<ShardMessage>>()
         // This server comes first, so that it reports the progress of the start.
@@ -150,8 +156,6 @@ struct BrokerStartup {
                     writeAheadBytes: configuration.logs.writeAheadBytes, pool: pool))
         }
         let limits = shareDescriptors()
-        let shardCount =
-            configuration.shardCount ?? BrokerConfiguration.defaultShardCount(processors: ProcessSetup.processorCount)
         var random = ProcessRandomNumberGenerator()
         let partitions = PartitionEnvironment(
             nodeID: NodeID(configuration.nodeId), incarnationID: UUID.random(using: &random), shardCount: shardCount,
@@ -243,6 +247,7 @@ struct BrokerStartup {
         let directoryManagers = threads.directoryManagers
         let services = threads.services
         for index in 0..<context.shardCount {
+            options.tickStopwatch = context.status.health.tickStopwatches[index]
             let (handle, mailbox) = try EventLoop.start(
                 name: "shard-\(index)", options: options, receiving: ShardMessage.self
             ) { loop, inbox in

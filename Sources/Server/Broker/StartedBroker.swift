@@ -144,6 +144,7 @@ package struct StartedBroker: Sendable {
 struct StartedThreads: Sendable {
     var pool: BlockingPool?
     var disks: [DiskThreads] = []
+    var probes: [DiskProbe] = []
     var directoryManagers: [LogDirectoryManager] = []
     var control: EventLoopHandle?
     var shards: [EventLoopHandle] = []
@@ -159,6 +160,7 @@ struct StartedThreads: Sendable {
         control?.join()
         for directoryManager in directoryManagers { directoryManager.stop() }
         for threads in disks { threads.stop() }
+        for probe in probes { probe.stop() }
         pool?.shutDown()
     }
 }

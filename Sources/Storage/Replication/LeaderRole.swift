@@ -163,12 +163,18 @@ public struct LeaderRole: Sendable {
     /// The in-sync replicas that the metadata should have, if they differ from what it has and no proposal is under
     /// way.
     ///
+    /// A follower that lags does not join, even if it has the records up to the high watermark. Otherwise:
+    ///
+    /// 1. The leader is cut off from its followers, and removes them. The high watermark then stands still.
+    /// 2. Their last fetches have reached it, so the leader adds them again.
+    /// 3. They still lag, and the next check removes them. This repeats every second.
+    ///
     /// - Parameters:
     ///   - maximumLag: how long a follower may lack records, in milliseconds (`replica.lag.time.max.ms`).
-    ///   - isActive: whether the broker is registered with this epoch, unfenced and not stopping.
+    ///   - mayJoin: whether the metadata lets the broker join, with the registration of this epoch.
     mutating func proposal(
         highWatermark: Int64, logEndOffset: Int64, now: MonotonicTime, maximumLag: Interval,
-        isActive: (NodeID, BrokerEpoch) -> Bool
+        mayJoin: (NodeID, BrokerEpoch) -> Bool
     ) -> [(node: NodeID, epoch: BrokerEpoch)]? {
         var wanted: [(node: NodeID, epoch: BrokerEpoch)] = [(node, .unknown)]
         // A proposal with an unknown outcome is followed by another one, which settles it.
@@ -176,13 +182,12 @@ public struct LeaderRole: Sendable {
         for index in followers.indices {
             followers[index].look(logEndOffset: logEndOffset, now: now)
             let follower = followers[index]
+            let isLagging = now - follower.caughtUpAt > maximumLag
             if inSyncReplicas.contains(follower.node) {
-                if now - follower.caughtUpAt <= maximumLag {
-                    wanted.append((follower.node, follower.brokerEpoch))
-                } else {
-                    hasChanged = true
-                }
-            } else if canJoin(follower, highWatermark: highWatermark), isActive(follower.node, follower.brokerEpoch) {
+                if isLagging { hasChanged = true } else { wanted.append((follower.node, follower.brokerEpoch)) }
+            } else if !isLagging || PlantedBug.laggingFollowerJoins.isOn,
+                canJoin(follower, highWatermark: highWatermark), mayJoin(follower.node, follower.brokerEpoch)
+            {
                 wanted.append((follower.node, follower.brokerEpoch))
                 hasChanged = true
             }

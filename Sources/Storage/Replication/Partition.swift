@@ -158,6 +158,9 @@ public final class Partition {
         return isIdle
     }
 
+    /// How many replicas the metadata has in sync; 0 unless this is the leader.
+    public var inSyncReplicaCount: Int { leadership?.inSyncReplicas.count ?? 0 }
+
     /// Whether a follower could join the in-sync replicas.
     public var hasInSyncCandidate: Bool { leadership?.hasCandidate(highWatermark: highWatermark) ?? false }
 
@@ -165,13 +168,13 @@ public final class Partition {
     ///
     /// - Parameters:
     ///   - maximumLag: `replica.lag.time.max.ms`.
-    ///   - isActive: whether the broker is registered with this epoch, unfenced and not stopping.
+    ///   - mayJoin: whether the metadata lets the broker join, with the registration of this epoch.
     public func proposal(
-        now: MonotonicTime, maximumLag: Interval, isActive: (NodeID, BrokerEpoch) -> Bool
+        now: MonotonicTime, maximumLag: Interval, mayJoin: (NodeID, BrokerEpoch) -> Bool
     ) -> InSyncProposal? {
         let wanted = leadership?.proposal(
             highWatermark: highWatermark, logEndOffset: log.logEndOffset, now: now, maximumLag: maximumLag,
-            isActive: isActive)
+            mayJoin: mayJoin)
         guard let wanted, let epochs = leadership?.epochs else { return nil }
         precondition(epochs.leader == leaderEpoch, "a leader proposes only in its present epoch")
         precondition(wanted.contains { $0.node == node }, "a leader is one of the in-sync replicas that it proposes")

@@ -82,6 +82,14 @@ public enum PlantedBug: CaseIterable, Sendable {
     case shorterLogElected
     case returningReplicaKeepsLog
     case followerAppendsAfterRevert
+    // Demotions
+    case demotionIgnoresFloor
+    case demotedReplicaStaysOutBelowFloor
+    case demotedBrokerKeepsLeading
+    case severalBrokersDemoted
+    case accusedWithoutComparison
+    case demotionEndsDespiteSymptoms
+    case laggingFollowerJoins
     // Moves, and the balancer
     case moveEndsBeforeReplicasAreInSync
     case leaderlessPartitionMoved

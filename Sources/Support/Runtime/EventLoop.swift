@@ -11,6 +11,8 @@ public struct EventLoopOptions: Sendable {
     public var keptInputBytes = 64 << 20
     /// What the connections of this and other event loops may own together.
     public var memory = MemoryBudget(limit: 512 << 20)
+    /// Runs during each tick, so that other threads can notice an event loop that is blocked.
+    public var tickStopwatch: Stopwatch?
 
     public init() {}
 }
@@ -182,6 +184,7 @@ public final class EventLoop {
         }
         let count = poll.wait(milliseconds: timeToWait)
         now = .current()
+        options.tickStopwatch?.start(at: now)
         wallClock = nil
         isTickRequested = false
         statistics.ticks += 1
@@ -193,6 +196,7 @@ public final class EventLoop {
         settle()
         releaseClosed()
         freeTickMemory()
+        options.tickStopwatch?.stop()
         let finished = MonotonicTime.current()
         statistics.busyNanoseconds &+= (finished - now).nanoseconds
         statistics.tickTimes.note(finished, cpuTime: Interval.threadCPUTime)

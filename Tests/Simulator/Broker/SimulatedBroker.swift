@@ -69,7 +69,7 @@ package struct SimulatedBroker {
 
     /// Has the syncs of its first log directory hang, or go on.
     package func setSyncsHanging(_ isHanging: Bool) {
-        for thread in ["sync-0", "wal-0"] { process.setHanging(isHanging, thread: thread) }
+        for thread in ["sync-0", "wal-0", "probe-0"] { process.setHanging(isHanging, thread: thread) }
     }
 
     /// Sets how far its wall clock is ahead.

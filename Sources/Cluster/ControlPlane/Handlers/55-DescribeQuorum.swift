@@ -15,6 +15,8 @@ import MartletRuntime
 ///
 /// The error message names this broker's problems with etcd for `martlet doctor`, as in `etcd:nearly_full etcd:full`. Other
 /// clients ignore it, because there is no error code.
+///
+/// Brokers poll each other with this request, and ask for their health with it.
 enum DescribeQuorumHandler {
     typealias Row = DescribeQuorumResponse.PartitionData
 
@@ -36,6 +38,11 @@ enum DescribeQuorumHandler {
         }
         if context.version >= 2, response.topics.contains(where: { $0.partitions.contains { $0.errorCode == .none } }) {
             response.nodes = [node(context)]
+        }
+        if body.asksForHealth {
+            // A throttled response would look like a symptom.
+            context.exemptBrokerFromQuotas()
+            response.health = context.view.context.status.health.report(of: context.view.nodeID, at: .current())
         }
         context.respond(response)
     }

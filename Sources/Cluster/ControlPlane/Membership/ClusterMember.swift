@@ -19,6 +19,7 @@ final class ClusterMember {
     private let membership: Membership
     private let neighbours: FailureDetector
     private let care: ClusterMaintenance
+    private let healthMonitor: HealthMonitor
     /// When etcd last responded; nil before and after the broker's membership.
     var etcdRespondedAt: MonotonicTime? { care.etcdRespondedAt }
     /// Whether the others go on without this broker, by metadata that it has not read.
@@ -54,6 +55,9 @@ final class ClusterMember {
             died: { [unowned care] peer in
                 care.fence([peer.id: peer.epoch], because: "two brokers find that its process has ended")
             }, doubted: doubted)
+        healthMonitor = HealthMonitor(
+            context: context, loop: loop, peers: neighbours, controllerEvents: controllerEvents,
+            image: { [unowned store] in store.follower.image })
         care.reachesAll = { [unowned neighbours] in neighbours.reachesAll }
         store.onStop = { problem in
             // As long as this broker kept its lease, no other broker would lead its partitions.
@@ -86,6 +90,7 @@ final class ClusterMember {
             ])
         neighbours.update(image)
         care.start()
+        healthMonitor.start()
     }
 
     /// Follows a change of the metadata. What comes of it is done later, when the change has been applied everywhere in this
@@ -115,6 +120,7 @@ final class ClusterMember {
     /// Lets other brokers lead, as far as they can. To be called before this broker's connections end.
     func beginLeaving(completion: @escaping () -> Void) {
         care.end()
+        healthMonitor.end()
         store.metadataLog.hurry()
         briefly(membership.beginLeaving, completion)
     }
@@ -135,6 +141,7 @@ final class ClusterMember {
     /// Ends the membership of the last broker, which goes on alone.
     func dissolve() {
         care.end()
+        healthMonitor.end()
         neighbours.close()
         membership.dissolve()
     }

@@ -1,4 +1,5 @@
 import MartletBrokerCore
+import MartletBrokerHealth
 import MartletBytes
 import MartletConfiguration
 import MartletEtcdStore
@@ -13,6 +14,8 @@ final class FailureDetector {
     /// Alone a broker may be wrong: a firewall refuses connections as well.
     private static let witnesses = 2
 
+    /// Runs when another broker has sent a suspicious report of its health.
+    var onSuspiciousReport: () -> Void = {}
     private let context: BrokerContext
     private let loop: EventLoop
     private let etcd: any EtcdClient
@@ -46,13 +49,25 @@ final class FailureDetector {
     func update(_ image: ClusterImage) {
         let others = image.brokers.values.filter { $0.isActive && $0.id != context.nodeID }
         links.connect(to: others, listener: context.configuration.interBrokerListener) { peer in
-            PeerLink(
-                to: peer, from: context.nodeID, on: loop, resolvers: context.pool, securer,
+            let link = PeerLink(
+                to: peer, from: context.nodeID, on: loop, resolvers: context.resolvers, securer,
                 judged: { [weak self] in self?.handle($0, of: peer) }, doubted: { [weak self] in self?.publishDoubts() }
             )
+            link.onSuspiciousReport = { [weak self] in self?.onSuspiciousReport() }
+            return link
         }
         publishDoubts()
     }
+
+    /// Asks each broker for its view. Without these requests, a firewall that begins to reject packets would go unnoticed.
+    func poll() {
+        for link in sortedLinks { link.poll() }
+    }
+
+    /// What is known of the health of the other active brokers.
+    var observations: [PeerObservation] { sortedLinks.map(\.observation) }
+
+    private var sortedLinks: [PeerLink] { links.values.sorted { $0.peer.id < $1.peer.id } }
 
     /// Whether there is a connection to every active broker.
     var reachesAll: Bool { links.values.allSatisfy(\.isOpen) }

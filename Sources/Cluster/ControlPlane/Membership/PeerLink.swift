@@ -1,3 +1,4 @@
+import MartletBrokerHealth
 import MartletBytes
 import MartletKafkaConnections
 import MartletLogging
@@ -5,7 +6,7 @@ import MartletMetadata
 import MartletRuntime
 
 /// A connection to another broker that shows when that broker's process ends, when its machine refuses to talk, and what it knows of
-/// the cluster.
+/// the cluster and of its own health. The owner has to call `poll` regularly.
 final class PeerLink {
     /// The broker as it is registered. Another registration needs another link.
     struct Peer: Equatable {
@@ -24,15 +25,27 @@ final class PeerLink {
     }
 
     private static let connectTimeout = Interval.seconds(2)
-    /// The time between two requests. Without them a firewall that begins to reject packets would go unnoticed.
-    private static let requestInterval = Interval.seconds(1)
+    /// A connection without a response for this long is replaced. After an outage of the network, TCP may wait minutes before it
+    /// sends again.
+    private static let responseTimeout = Interval.seconds(5)
+    /// For how long after its request a report is recent.
+    private static let reportLifetime = Interval.milliseconds(1_500)
     /// A broker that has closed this many connections in a row without a response takes none: further attempts come after a pause.
     private static let hastyAttempts = 3
 
     let peer: Peer
     /// The broker's newest response.
     private(set) var view: PeerView?
-    /// How many connections were lost since that response.
+    /// Runs after a response whose report is suspicious.
+    var onSuspiciousReport: () -> Void = {}
+    /// When `view` was requested.
+    private var viewRequestedAt = MonotonicTime.distantPast
+    /// When the request was sent that has no response yet.
+    private var requestedAt: MonotonicTime?
+    /// The first `poll` since the newest response. Unlike `requestedAt`, it lasts over the loss of a connection.
+    private var awaitedSince: MonotonicTime?
+    private var hasResponded = false
+    /// How many connections were lost since the newest response.
     private var losses = 0
     private let loop: EventLoop
     private let resolvers: BlockingPool
@@ -111,14 +124,40 @@ final class PeerLink {
         }
     }
 
-    private func keepPolling(_ connection: SecuredLink) {
-        guard self.connection === connection else { return }
+    /// Asks the broker for its view, unless a request is under way.
+    func poll() {
+        if awaitedSince == nil { awaitedSince = loop.now }
+        guard let requestedAt else { return request() }
+        if loop.now - requestedAt >= PeerLink.responseTimeout { reconnect() }
+    }
+
+    var observation: PeerObservation {
+        let isRecent = loop.now - viewRequestedAt < PeerLink.reportLifetime
+        return PeerObservation(
+            id: peer.id, epoch: peer.epoch, silence: awaitedSince.map { loop.now - $0 } ?? .zero,
+            hasResponded: hasResponded, report: isRecent ? view?.health : nil)
+    }
+
+    /// Gives up the connection, and resolves the name again.
+    private func reconnect() {
+        connection?.close()
+        address = nil
+        losses += 1
+        connectionEnded(.failed)
+    }
+
+    private func connectionEnded(_ event: PeerHealth.Event) {
+        connection = nil
+        requestedAt = nil
+        handle(event)
+    }
+
+    private func request() {
+        guard let connection else { return }
+        requestedAt = loop.now
         var writer = ByteWriter()
         PeerView.writeRequest(clientID: clientID, into: &writer)
         connection.send(writer)
-        loop.schedule(after: PeerLink.requestInterval) { [weak self, weak connection] in
-            if let connection { self?.keepPolling(connection) }
-        }
     }
 
     private func handle(_ event: PeerHealth.Event) {
@@ -135,20 +174,28 @@ final class PeerLink {
 }
 
 extension PeerLink: ClientLinkHandler {
-    func linkOpened() { if let connection { keepPolling(connection) } }
+    func linkOpened() { if requestedAt == nil { request() } }
 
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
-        if let response = PeerView(response: UnsafeRawBufferPointer(frame)) {
-            view = response
-            losses = 0
-            refusal = nil
-        }
+        let response = PeerView(response: UnsafeRawBufferPointer(frame))
+        // The name has led to another broker, as when pods have exchanged their addresses.
+        if let responder = response?.nodeID, responder != peer.id { return reconnect() }
+        let requestTime = requestedAt
+        requestedAt = nil
+        // An error is a sign of life too.
+        awaitedSince = nil
+        hasResponded = true
+        guard let response, let requestTime else { return }
+        view = response
+        viewRequestedAt = requestTime
+        losses = 0
+        refusal = nil
+        if response.health?.isSuspicious == true { onSuspiciousReport() }
     }
 
     func linkClosed(_ reason: String) {
-        connection = nil
         losses += 1
-        handle(.closed)
+        connectionEnded(.closed)
     }
 
     func linkRefused(_ reason: String) {
@@ -157,9 +204,10 @@ extension PeerLink: ClientLinkHandler {
                 "there is no secure connection to another broker",
                 metadata: ["broker": .init(peer.id.rawValue), "address": "\(peer.address)", "reason": "\(reason)"])
         }
-        connection = nil
         refusal = reason
-        handle(.failed)
+        // The certificate may be that of another broker.
+        address = nil
+        connectionEnded(.failed)
     }
 }
 

@@ -1,3 +1,4 @@
+import MartletBrokerHealth
 import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -11,6 +12,9 @@ struct PeerView {
     let endOffset: Int64
     /// The brokers that are not fenced there.
     let unfenced: [NodeID]
+    /// The broker that has responded, and its health. Both are nil for a version of Martlet without format level 3.
+    let nodeID: NodeID?
+    let health: HealthReport?
 
     /// Writes the request, with its length.
     static func writeRequest(clientID: String, into writer: inout ByteWriter) {
@@ -19,6 +23,7 @@ struct PeerView {
         topic.partitions = [DescribeQuorumRequest.PartitionData()]
         var request = DescribeQuorumRequest()
         request.topics = [topic]
+        request.asksForHealth = true
         let header = RequestHeader(apiKey: .describeQuorum, version: version, correlationId: 0, clientId: clientID)
         let start = writer.count
         writer.write(Int32(0))
@@ -41,5 +46,7 @@ struct PeerView {
         else { return nil }
         endOffset = row.highWatermark
         unfenced = (row.currentVoters + row.observers).map { NodeID($0.replicaId) }
+        nodeID = response.health.map { NodeID($0.nodeId) }
+        health = response.health.map(HealthReport.init)
     }
 }

@@ -61,8 +61,10 @@ final class VolumeReplacement {
         links.connect(to: image.brokers.values.filter(\.isActive), listener: context.configuration.interBrokerListener)
         {
             PeerLink(
-                to: $0, from: context.nodeID, on: loop, resolvers: context.pool, securer, judged: { _ in }, doubted: {})
+                to: $0, from: context.nodeID, on: loop, resolvers: context.resolvers, securer, judged: { _ in },
+                doubted: {})
         }
+        for link in links.values { link.poll() }
         // With newer metadata than this broker's, a peer may have a registration that is not known here yet.
         let running = links.filter { id, link in
             link.currentView.map { $0.unfenced.contains(id) && $0.endOffset <= image.position.offset + 1 } ?? false

@@ -19,6 +19,7 @@
 /// | | That `remote.log.delete.on.disable` has been applied, in version 3 of a manifest. |
 /// | | The requests JointFreeze and ResolveTransactions. |
 /// | | That a recovery in a running cluster skips damage, in a flag of its pointer. |
+/// | 3 | The demotion of a broker (`DemotionRecord`). |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -26,8 +27,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     case zero = 0
     case one = 1
     case two = 2
+    case three = 3
 
-    public static let newest = FormatLevel.two
+    public static let newest = FormatLevel.three
 
     /// The name and the levels of the feature, for registrations, ApiVersions and UpdateFeatures.
     public static let feature = SupportedFeature(name: "martlet.format.version", minimum: 0, maximum: newest.rawValue)
@@ -73,6 +75,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether brokers ask each other to freeze together, and for the outcomes of open transactions.
     public var hasBackupPeerRequests: Bool { self >= .two }
+
+    /// Whether brokers can be demoted.
+    public var hasDemotions: Bool { self >= .three }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

@@ -58,7 +58,7 @@ extension ClusterLoad {
 extension ClusterLoad.Broker {
     fileprivate init(_ broker: BrokerImage, report: DescribeLoadResponse?, isLost: Bool) {
         let state: ClusterLoad.BrokerState =
-            if broker.isActive {
+            if broker.isActive, broker.demotion == nil {
                 report == nil ? .unmeasured : .running
             } else {
                 isLost ? .lost : .down

@@ -31,6 +31,9 @@ extension MetadataRecord {
         case .featureLevel(let record): "set feature \(record.name) to \(record.level)"
         case .formatLevel(let level): "set feature \(FormatLevel.feature.name) to \(level.rawValue)"
         case .brokerUnregistration(let record): "unregister broker \(record.brokerId)"
+        case .demotion(let record):
+            record.demotion == nil
+                ? "end the demotion of broker \(record.brokerId)" : "demote broker \(record.brokerId)"
         case .remote(.state(.disabled)): "disable the backup"
         case .remote(.state(.notStarted)): "enable the backup"
         // Brokers write these by themselves.

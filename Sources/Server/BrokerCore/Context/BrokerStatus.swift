@@ -66,6 +66,7 @@ package final class BrokerStatus: Sendable {
     private let troubleBits = Atomic<Int>(0)
     private let startNanoseconds = Atomic<Int64>(0)
     package let progress = OpeningProgress()
+    package let health: LocalHealth
     private let beginning = MonotonicTime.current()
     private let failed: @Sendable (StartupError) -> Void
     private let firstFailure = Mutex<StartupError?>(nil)
@@ -74,7 +75,10 @@ package final class BrokerStatus: Sendable {
     /// Creates the status of a broker that begins to start now.
     ///
     /// - Parameter failed: is called if the running broker cannot go on. It has to be stopped then.
-    package init(failed: @escaping @Sendable (StartupError) -> Void = { _ in }) { self.failed = failed }
+    package init(health: LocalHealth, failed: @escaping @Sendable (StartupError) -> Void) {
+        self.health = health
+        self.failed = failed
+    }
 
     /// The broker's fatal error; nil if there is none.
     package var failure: StartupError? { firstFailure.withLock { $0 } }

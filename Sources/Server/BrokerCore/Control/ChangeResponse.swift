@@ -125,6 +125,13 @@ extension UnregisterBrokerResponse: ChangeResponse {
     }
 }
 
+extension AlterDemotionResponse: ChangeResponse {
+    package mutating func notStored(because reason: String) {
+        errorCode = storageError
+        errorMessage = reason
+    }
+}
+
 extension AlterUserScramCredentialsResponse: ChangeResponse {
     package mutating func notStored(because reason: String) { results.failSuccesses(because: reason) }
 }

@@ -3,6 +3,7 @@ import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletRuntime
 
 /// DescribeCluster, versions 0 to 2. Version 1 added the type of endpoint; 2 fenced brokers.
 enum DescribeClusterHandler {
@@ -32,6 +33,12 @@ enum DescribeClusterHandler {
             hasMirrors: body.asksForMirrors)
         if body.asksForMirrors { response.registryOrigins = context.image.mirrors.registryOrigins.text }
         if body.includeFencedBrokers { response.brokers += fenced(context) }
+        if body.asksForDemotions, context.sees(.describe, on: .cluster) {
+            for index in response.brokers.indices {
+                let broker = context.image.brokers[NodeID(response.brokers[index].brokerId)]
+                response.brokers[index].demotion = broker?.demotion.map { .init($0) }
+            }
+        }
         if body.includeClusterAuthorizedOperations {
             response.clusterAuthorizedOperations = context.access.operations(on: .cluster)
         }
@@ -46,5 +53,16 @@ enum DescribeClusterHandler {
                 brokerId: broker.id.rawValue, host: endpoint.host, port: Int32(endpoint.port),
                 rack: broker.registration.rack, isFenced: true)
         }
+    }
+}
+
+extension DescribeClusterResponse.BrokerDemotion {
+    fileprivate init(_ demotion: Demotion) {
+        self.init(timestamp: demotion.time.timestamp)
+        guard let evidence = demotion.evidence else { return }
+        symptom = evidence.symptom.rawValue
+        measurementMs = evidence.measurement.milliseconds
+        witnesses = evidence.witnesses.map(\.rawValue)
+        waitMs = evidence.wait.milliseconds
     }
 }

@@ -31,6 +31,11 @@ extension RequestContext {
         access.has(general, on: .cluster) ? may(general, on: .cluster) : may(operation, on: resource)
     }
 
+    /// Exempts this request from all quotas if it comes from another broker.
+    package func exemptBrokerFromQuotas() {
+        if session.usage.meter != nil, access.has(.clusterAction, on: .cluster) { session.usage.exempt() }
+    }
+
     /// Whether a list may show something that the client has not requested by name.
     package func sees(_ operation: AclOperation, on resource: Resource) -> Bool { access.sees(operation, on: resource) }
 

@@ -24,6 +24,8 @@ package final class BrokerShard {
     package let environment: SessionEnvironment
     /// Only on shard 0, if the audit is stored in a topic.
     private var auditTopic: AuditTopic?
+    /// `PartitionHost.writeActivity` at the end of the last tick.
+    private var writeActivity = 0
 
     package var loop: EventLoop { environment.loop }
 
@@ -116,6 +118,14 @@ package final class BrokerShard {
         fetches.finishTick()
         environment.requests.endOfTick(beginning: loop.now)
         partitions.freeTickMemory()
+        reportWrites()
+    }
+
+    private func reportWrites() {
+        let activity = partitions.writeActivity
+        guard activity != writeActivity else { return }
+        writeActivity = activity
+        view.context.status.health.noteWrite()
     }
 
     // MARK: Metadata

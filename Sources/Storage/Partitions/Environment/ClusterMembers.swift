@@ -1,3 +1,4 @@
+import MartletBugInjection
 import MartletBytes
 import MartletMetadata
 import MartletReplication
@@ -11,7 +12,8 @@ struct ClusterMembers {
     private(set) var isRegistered = false
     /// The registrations of brokers that are neither fenced nor stopping.
     private var active: [NodeID: BrokerEpoch] = [:]
-    /// Their racks, for those that have one.
+    private var demoted: Set<NodeID> = []
+    /// The racks of the active brokers that have one.
     private var racks: [NodeID: Name] = [:]
 
     init(node: NodeID, incarnationID: UUID) {
@@ -24,15 +26,21 @@ struct ClusterMembers {
         let wasRegistered = isRegistered
         isRegistered = image.brokers[node]?.registration.incarnationId == incarnationID
         active = image.brokers.filter(\.value.isActive).mapValues(\.epoch)
+        demoted = Set(image.brokers.filter { $0.value.demotion != nil }.keys)
         racks = image.brokers.filter(\.value.isActive).compactMapValues { $0.registration.rack.map { Name($0) } }
         return isRegistered != wasRegistered
     }
 
-    /// Whether the broker may join in-sync replicas with this registration.
-    func isActive(_ node: NodeID, _ epoch: BrokerEpoch) -> Bool { active[node] == epoch }
+    /// Whether a broker may join the in-sync replicas with this registration. A demoted one joins only where too few are left.
+    func mayJoin(_ node: NodeID, epoch: BrokerEpoch, inSyncReplicasOf leader: Partition) -> Bool {
+        guard active[node] == epoch else { return false }
+        guard demoted.contains(node) else { return true }
+        let floor = Demotion.floor(minimumInSyncReplicas: leader.minimumInSyncReplicas)
+        return leader.inSyncReplicaCount < floor && !PlantedBug.demotedReplicaStaysOutBelowFloor.isOn
+    }
 
-    /// Whether the broker is in this rack, and neither fenced nor stopping.
-    func isActive(_ node: NodeID, in rack: Name) -> Bool { racks[node] == rack }
+    /// Whether the broker is in this rack, and neither fenced, stopping nor demoted.
+    func servesConsumers(_ node: NodeID, in rack: Name) -> Bool { racks[node] == rack && !demoted.contains(node) }
 
     /// What a partition's state means for the replica on this broker.
     func assignment(_ state: PartitionState) -> ReplicaAssignment {

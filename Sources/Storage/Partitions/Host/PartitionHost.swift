@@ -154,6 +154,8 @@ public final class PartitionHost {
 
     public var environment: PartitionEnvironment { resources.environment }
     public var diskStatistics: DiskStatistics { resources.disk.statistics }
+    /// A number that changes whenever this shard writes records.
+    public var writeActivity: Int { resources.disk.statistics.writes &+ resources.disk.statistics.loggedBytes }
     /// Log directories that take no writes until a restart.
     public var failedDirectories: Set<DirectoryIndex> { resources.health.failed }
     public func isFailed(_ directory: DirectoryIndex) -> Bool { resources.disk.isFailed(directory) }

@@ -144,7 +144,9 @@ public final class ReplicaRoles {
         let maximumLag = Interval.milliseconds(resources.configuration.current.replication.maximumLag)
         var proposals: [InSyncProposal] = []
         for hosted in resources.outcomes.changing {
-            let proposal = hosted.replica.proposal(now: now, maximumLag: maximumLag, isActive: members.isActive)
+            let proposal = hosted.replica.proposal(now: now, maximumLag: maximumLag) { node, epoch in
+                members.mayJoin(node, epoch: epoch, inSyncReplicasOf: hosted.replica)
+            }
             if let proposal { proposals.append(proposal) }
         }
         resources.outcomes.changing.removeAll(keepingCapacity: true)

@@ -111,7 +111,7 @@ public struct PartitionReader {
         guard let leadership = hosted.replica.leadership,
             hosted.checkLeaderEpoch(LeaderEpoch(wanted.currentLeaderEpoch)) == nil,
             let replica = leadership.readReplica(
-                for: wanted.fetchOffset, where: { hosted.resources.members.isActive($0, in: rack) })
+                for: wanted.fetchOffset, where: { hosted.resources.members.servesConsumers($0, in: rack) })
         else { return false }
         fetched.header.abortedTransactions = nil
         fetched.header.preferredReadReplica = replica.rawValue

@@ -12,25 +12,40 @@ public struct DescribeQuorumRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 0
 
     public var topics: [TopicData] = []
+    public var asksForHealth: Bool = false
 
     public init() {}
 
     public init(
         topics: [TopicData] = [],
+        asksForHealth: Bool = false,
     ) {
         self.topics = topics
+        self.asksForHealth = asksForHealth
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         topics = try cursor.array(compact: true, version: version)
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 10000: asksForHealth = try field.bool()
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         try writer.writeArray(topics, compact: true, version: version)
-        writer.writeUnsignedVarint(0)
+        let hasAsksForHealth = asksForHealth
+        writer.writeTagCount(hasAsksForHealth)
+        if hasAsksForHealth {
+            let start = writer.beginTaggedField(10000)
+            writer.write(asksForHealth)
+            writer.insertSize(at: start)
+        }
     }
 
     public struct TopicData: KafkaStructure {
@@ -96,6 +111,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
     public var errorMessage: String? = ""
     public var topics: [TopicData] = []
     public var nodes: [Node] = []
+    public var health: BrokerHealth? = nil
 
     public init() {}
 
@@ -104,11 +120,13 @@ public struct DescribeQuorumResponse: KafkaResponse {
         errorMessage: String? = "",
         topics: [TopicData] = [],
         nodes: [Node] = [],
+        health: BrokerHealth? = nil,
     ) {
         self.errorCode = errorCode
         self.errorMessage = errorMessage
         self.topics = topics
         self.nodes = nodes
+        self.health = health
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -117,7 +135,13 @@ public struct DescribeQuorumResponse: KafkaResponse {
         if version >= 2 { errorMessage = try cursor.nullableString(compact: true) }
         topics = try cursor.array(compact: true, version: version)
         if version >= 2 { nodes = try cursor.array(compact: true, version: version) }
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 10000: health = try field.nullableStructure(version: version)
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -128,7 +152,13 @@ public struct DescribeQuorumResponse: KafkaResponse {
         if version >= 2 {
             try writer.writeArray(nodes, compact: true, version: version)
         } else if !nodes.isEmpty { throw .unsupportedField }
-        writer.writeUnsignedVarint(0)
+        let hasHealth = health != nil
+        writer.writeTagCount(hasHealth)
+        if hasHealth {
+            let start = writer.beginTaggedField(10000)
+            try writer.writeNullable(health, version: version)
+            writer.insertSize(at: start)
+        }
     }
 
     public func forEachError(in version: Int16, _ body: (ErrorCode) -> Void) {
@@ -343,5 +373,117 @@ public struct DescribeQuorumResponse: KafkaResponse {
         }
 
         public static func minimumSize(version: Int16) -> Int { 5 }
+    }
+
+    public struct BrokerHealth: KafkaStructure {
+        public var nodeId: Int32 = 0
+        public var shardStallMs: Int64 = 0
+        public var directories: [DirectoryHealth] = []
+        public var accusations: [Accusation] = []
+
+        public init() {}
+
+        public init(
+            nodeId: Int32 = 0,
+            shardStallMs: Int64 = 0,
+            directories: [DirectoryHealth] = [],
+            accusations: [Accusation] = [],
+        ) {
+            self.nodeId = nodeId
+            self.shardStallMs = shardStallMs
+            self.directories = directories
+            self.accusations = accusations
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            nodeId = try cursor.int32()
+            shardStallMs = try cursor.int64()
+            directories = try cursor.array(compact: true, version: version)
+            accusations = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(nodeId)
+            writer.write(shardStallMs)
+            try writer.writeArray(directories, compact: true, version: version)
+            try writer.writeArray(accusations, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 15 }
+    }
+
+    public struct DirectoryHealth: KafkaStructure {
+        public var path: String = ""
+        public var stallMs: Int64 = 0
+        public var syncTimeMs: Int64 = -1
+
+        public init() {}
+
+        public init(
+            path: String = "",
+            stallMs: Int64 = 0,
+            syncTimeMs: Int64 = -1,
+        ) {
+            self.path = path
+            self.stallMs = stallMs
+            self.syncTimeMs = syncTimeMs
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            path = try cursor.string(compact: true)
+            stallMs = try cursor.int64()
+            syncTimeMs = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(path, compact: true)
+            writer.write(stallMs)
+            writer.write(syncTimeMs)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 18 }
+    }
+
+    public struct Accusation: KafkaStructure {
+        public var brokerId: Int32 = 0
+        public var brokerEpoch: Int64 = 0
+        public var symptom: Int8 = 0
+        public var measurementMs: Int64 = 0
+
+        public init() {}
+
+        public init(
+            brokerId: Int32 = 0,
+            brokerEpoch: Int64 = 0,
+            symptom: Int8 = 0,
+            measurementMs: Int64 = 0,
+        ) {
+            self.brokerId = brokerId
+            self.brokerEpoch = brokerEpoch
+            self.symptom = symptom
+            self.measurementMs = measurementMs
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            brokerId = try cursor.int32()
+            brokerEpoch = try cursor.int64()
+            symptom = try cursor.int8()
+            measurementMs = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(brokerId)
+            writer.write(brokerEpoch)
+            writer.write(symptom)
+            writer.write(measurementMs)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 22 }
     }
 }

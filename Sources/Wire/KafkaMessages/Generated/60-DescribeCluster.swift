@@ -15,6 +15,7 @@ public struct DescribeClusterRequest: KafkaRequest {
     public var endpointType: Int8 = 1
     public var includeFencedBrokers: Bool = false
     public var asksForMirrors: Bool = false
+    public var asksForDemotions: Bool = false
 
     public init() {}
 
@@ -23,11 +24,13 @@ public struct DescribeClusterRequest: KafkaRequest {
         endpointType: Int8 = 1,
         includeFencedBrokers: Bool = false,
         asksForMirrors: Bool = false,
+        asksForDemotions: Bool = false,
     ) {
         self.includeClusterAuthorizedOperations = includeClusterAuthorizedOperations
         self.endpointType = endpointType
         self.includeFencedBrokers = includeFencedBrokers
         self.asksForMirrors = asksForMirrors
+        self.asksForDemotions = asksForDemotions
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -38,6 +41,7 @@ public struct DescribeClusterRequest: KafkaRequest {
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 10000: asksForMirrors = try field.bool()
+            case 10001: asksForDemotions = try field.bool()
             default: return false
             }
             return true
@@ -50,10 +54,16 @@ public struct DescribeClusterRequest: KafkaRequest {
         if version >= 1 { writer.write(endpointType) } else if endpointType != 1 { throw .unsupportedField }
         if version >= 2 { writer.write(includeFencedBrokers) } else if includeFencedBrokers { throw .unsupportedField }
         let hasAsksForMirrors = asksForMirrors
-        writer.writeTagCount(hasAsksForMirrors)
+        let hasAsksForDemotions = asksForDemotions
+        writer.writeTagCount(hasAsksForMirrors, hasAsksForDemotions)
         if hasAsksForMirrors {
             let start = writer.beginTaggedField(10000)
             writer.write(asksForMirrors)
+            writer.insertSize(at: start)
+        }
+        if hasAsksForDemotions {
+            let start = writer.beginTaggedField(10001)
+            writer.write(asksForDemotions)
             writer.insertSize(at: start)
         }
     }
@@ -156,6 +166,7 @@ public struct DescribeClusterResponse: ThrottledResponse {
         public var port: Int32 = 0
         public var rack: String? = nil
         public var isFenced: Bool = false
+        public var demotion: BrokerDemotion? = nil
 
         public init() {}
 
@@ -165,12 +176,14 @@ public struct DescribeClusterResponse: ThrottledResponse {
             port: Int32 = 0,
             rack: String? = nil,
             isFenced: Bool = false,
+            demotion: BrokerDemotion? = nil,
         ) {
             self.brokerId = brokerId
             self.host = host
             self.port = port
             self.rack = rack
             self.isFenced = isFenced
+            self.demotion = demotion
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -179,7 +192,13 @@ public struct DescribeClusterResponse: ThrottledResponse {
             port = try cursor.int32()
             rack = try cursor.nullableString(compact: true)
             if version >= 2 { isFenced = try cursor.bool() }
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: demotion = try field.nullableStructure(version: version)
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -188,9 +207,59 @@ public struct DescribeClusterResponse: ThrottledResponse {
             writer.write(port)
             try writer.write(rack, compact: true)
             if version >= 2 { writer.write(isFenced) } else if isFenced { throw .unsupportedField }
-            writer.writeUnsignedVarint(0)
+            let hasDemotion = demotion != nil
+            writer.writeTagCount(hasDemotion)
+            if hasDemotion {
+                let start = writer.beginTaggedField(10000)
+                try writer.writeNullable(demotion, version: version)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { version >= 2 ? 12 : 11 }
+    }
+
+    public struct BrokerDemotion: KafkaStructure {
+        public var timestamp: Int64 = 0
+        public var symptom: Int8 = 0
+        public var measurementMs: Int64 = 0
+        public var witnesses: [Int32] = []
+        public var waitMs: Int64 = 0
+
+        public init() {}
+
+        public init(
+            timestamp: Int64 = 0,
+            symptom: Int8 = 0,
+            measurementMs: Int64 = 0,
+            witnesses: [Int32] = [],
+            waitMs: Int64 = 0,
+        ) {
+            self.timestamp = timestamp
+            self.symptom = symptom
+            self.measurementMs = measurementMs
+            self.witnesses = witnesses
+            self.waitMs = waitMs
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            timestamp = try cursor.int64()
+            symptom = try cursor.int8()
+            measurementMs = try cursor.int64()
+            witnesses = try cursor.array(compact: true)
+            waitMs = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(timestamp)
+            writer.write(symptom)
+            writer.write(measurementMs)
+            try writer.writeArray(witnesses, compact: true)
+            writer.write(waitMs)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 27 }
     }
 }

@@ -111,6 +111,7 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case readReplica = 1014
     case resolveTransactions = 1015
     case jointFreeze = 1016
+    case alterDemotion = 1017
 }
 
 extension ApiVersionTable {
@@ -223,5 +224,6 @@ extension ApiVersionTable {
         Row(.readReplica, "ReadReplica", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.resolveTransactions, "ResolveTransactions", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.jointFreeze, "JointFreeze", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.alterDemotion, "AlterDemotion", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

@@ -49,6 +49,8 @@ package let allMessages: [any KafkaMessage.Type] = [
     ResolveTransactionsResponse.self,
     JointFreezeRequest.self,
     JointFreezeResponse.self,
+    AlterDemotionRequest.self,
+    AlterDemotionResponse.self,
     JoinGroupRequest.self,
     JoinGroupResponse.self,
     HeartbeatRequest.self,

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletConfiguration
 import MartletSASL
 import MartletTestSupport
@@ -7,6 +8,9 @@ import Testing
 @testable import MartletMetadata
 
 @Suite struct MetadataRecordTests {
+    private static let evidence = Demotion.Evidence(
+        symptom: .slowDisk, measurement: .milliseconds(203), witnesses: [2, 3], wait: .seconds(30))
+
     static let samples: [MetadataRecord] = [
         .featureLevel(FeatureLevelRecord(name: "metadata.version", level: 30)),
         .brokerRegistration(
@@ -27,6 +31,9 @@ import Testing
         stoppingBroker,
         protectedBroker,
         .formatLevel(.one),
+        .demotion(DemotionRecord(brokerId: 1, demotion: nil)),
+        .demotion(DemotionRecord(brokerId: 1, demotion: Demotion(time: WallTime(timestamp: 5), evidence: nil))),
+        .demotion(DemotionRecord(brokerId: 1, demotion: Demotion(time: WallTime(timestamp: 5), evidence: evidence))),
         .settingAuthor(SettingAuthorRecord(group: "g", setting: "k", author: author)),
         .settingAuthor(SettingAuthorRecord(group: "g", setting: "k", author: nil)),
         .account(.secretWithoutUsers(Array(1...32))),

@@ -223,6 +223,7 @@ import Testing
         try asker.call(JointFreezeRequest.self)
         try asker.call(DescribeLoadRequest.self)
         try asker.call(DescribeElectionsRequest.self)
+        try asker.call(AlterDemotionRequest.self)
         try asker.call(DescribeBalancerRequest.self)
         try asker.call(ManageScrubberRequest.self)
         try asker.call(CompareReplicasRequest.self)

@@ -43,6 +43,16 @@ import Testing
         #expect(proposal(now: 5_101) == [1])
     }
 
+    @Test func aFollowerThatLagsDoesNotJoinAtAHighWatermarkThatStandsStill() {
+        var role = leader()
+        func proposal(now: MonotonicTime) -> [NodeID]? {
+            role.proposal(highWatermark: 10, logEndOffset: 11, now: now, maximumLag: 100) { _, _ in true }?.map(\.node)
+        }
+        #expect(proposal(now: 101) == nil)
+        role.fetched(2, BrokerEpoch(7), from: 11, logStartOffset: 0, logEndOffset: 11, now: 200)
+        #expect(proposal(now: 200) == [1, 2])
+    }
+
     @Test func aFollowerJoinsWhenItHasDeletedWhatTheLeaderHas() {
         var role = leader()
         role.logStartOffset = 3

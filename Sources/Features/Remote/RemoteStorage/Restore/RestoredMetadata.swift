@@ -46,7 +46,7 @@ struct RestoredMetadata {
         var records = target.brokers.map(registration)
         for record in original.snapshotRecords() {
             switch record {
-            case .brokerRegistration, .producerIds, .remote:
+            case .brokerRegistration, .demotion, .producerIds, .remote:
                 break
             case .partition(var partition):
                 partition.state = restored(partition.state, turn: placedPartitions)

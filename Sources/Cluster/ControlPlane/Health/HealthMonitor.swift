@@ -1,0 +1,143 @@
+import MartletBrokerCore
+import MartletBrokerHealth
+import MartletBytes
+import MartletConfiguration
+import MartletController
+import MartletMetadata
+import MartletRuntime
+
+/// Polls the other brokers, probes this broker's disks, and has the decisions of the `DemotionPolicy` stored.
+///
+/// An idle broker polls once a second, and leaves its disks alone. It is *alert* while it writes records, while anything looks
+/// suspicious, and while a broker is demoted. Then it polls and probes five times a second.
+final class HealthMonitor {
+    private static let idleInterval = Interval.seconds(1)
+    private static let alertInterval = Interval.milliseconds(200)
+    /// For how long the broker stays alert after the last reason.
+    private static let alertPeriod = Interval.seconds(1)
+
+    private let context: BrokerContext
+    private let loop: EventLoop
+    private let peers: FailureDetector
+    private let controllerEvents: ControllerEventManager
+    private let image: () -> ClusterImage
+    private var detector = SymptomDetector()
+    private var policy: DemotionPolicy
+    /// One for each log directory.
+    private var probeHistories: [ProbeHistory]
+    private var alertUntil = MonotonicTime.distantPast
+    private var nextPoll: (time: MonotonicTime, timer: DeadlineToken)?
+    private var isAssessmentDue = false
+    private var isProposing = false
+
+    private var health: LocalHealth { context.status.health }
+
+    /// - Parameter image: the metadata as it is now.
+    init(
+        context: BrokerContext, loop: EventLoop, peers: FailureDetector, controllerEvents: ControllerEventManager,
+        image: @escaping () -> ClusterImage
+    ) {
+        self.context = context
+        self.loop = loop
+        self.peers = peers
+        self.controllerEvents = controllerEvents
+        self.image = image
+        policy = DemotionPolicy(nodeID: context.nodeID)
+        probeHistories = context.status.health.probes.map { _ in ProbeHistory() }
+        peers.onSuspiciousReport = { [weak self] in self?.assessSoon() }
+    }
+
+    func start() { poll() }
+
+    func end() {
+        if let nextPoll { loop.cancel(nextPoll.timer) }
+        nextPoll = nil
+        health.assessment.set(nil)
+    }
+
+    // MARK: Measurements
+
+    private func poll() {
+        assess()
+        if hasReasonForAlert() { alertUntil = loop.now + HealthMonitor.alertPeriod }
+        let isAlert = loop.now < alertUntil
+        peers.poll()
+        for index in probeHistories.indices {
+            if isAlert { probe(directory: index) } else { probeHistories[index].forget() }
+        }
+        let time = loop.now + (isAlert ? HealthMonitor.alertInterval : HealthMonitor.idleInterval)
+        let timer = loop.schedule(at: time) { [weak self] in self?.poll() }
+        nextPoll = (time: time, timer: timer)
+    }
+
+    private func hasReasonForAlert() -> Bool {
+        let hasWritten = health.takeWriteActivity()
+        let own = HealthReport(health.report(of: context.nodeID, at: loop.now))
+        let isPeerSuspicious = peers.observations.contains { $0.silence > .zero || $0.report?.isSuspicious == true }
+        return hasWritten || own.isSuspicious || isPeerSuspicious || image().automaticDemotion != nil
+    }
+
+    private func probe(directory index: Int) {
+        let probe = health.probes[index]
+        guard !probe.stopwatch.isRunning else { return }
+        probe.begin(reply: loop.expect { [weak self] in self?.probeHistories[index].add($0) })
+    }
+
+    private var ownMeasurements: SymptomDetector.OwnMeasurements {
+        // The time of the tick would hide a pause of the process in the middle of it.
+        let now = MonotonicTime.current()
+        let lateness = nextPoll.map { now - $0.time } ?? .zero
+        let probeTimes = probeHistories.map(\.longest) + health.probes.map { $0.stopwatch.elapsed(at: now) }
+        return SymptomDetector.OwnMeasurements(
+            threadDelay: max(lateness, health.shardStall(at: now)), longestProbe: probeTimes.max() ?? .zero,
+            syncTime: probeHistories.compactMap(\.median).max())
+    }
+
+    // MARK: Decisions
+
+    /// Assesses once for all the responses of this tick.
+    private func assessSoon() {
+        guard !isAssessmentDue else { return }
+        isAssessmentDue = true
+        loop.perform { [weak self] in
+            guard let self else { return }
+            isAssessmentDue = false
+            if nextPoll != nil { assess() }
+        }
+    }
+
+    private func assess() {
+        let image = image()
+        let observations = peers.observations
+        let accusations = detector.examine(observations, own: ownMeasurements, now: loop.now)
+        policy.observe(observations, own: accusations, image: image, now: loop.now)
+        health.assessment.set(
+            LocalHealth.Assessment(
+                syncTimes: probeHistories.map(\.median), accusations: accusations.map(\.message),
+                demotion: image.brokers[context.nodeID]?.demotion, time: loop.now))
+        if !isProposing, decision(in: image) != nil { propose() }
+    }
+
+    /// The policy is asked again when it is this proposal's turn. Another broker may have decided meanwhile, or the symptom ended.
+    private func propose() {
+        isProposing = true
+        controllerEvents.decide { [self] controller, _ in
+            let records: [MetadataRecord] =
+                switch decision(in: controller.image) {
+                case .demote(let id, let evidence)?:
+                    controller.demoteBroker(id, evidence: evidence, now: loop.wallTime).records
+                case .endDemotion(let id)?: controller.endAutomaticDemotion(of: id).records
+                case nil: []
+                }
+            return Decision(records: records) { [self] _ in isProposing = false }
+        }
+    }
+
+    private func decision(in image: ClusterImage) -> DemotionPolicy.Decision? {
+        guard nextPoll != nil else { return nil }
+        let live = image.liveSettings(context.configuration.settings, brokerId: context.nodeID)
+        let settings = DemotionPolicy.Settings(
+            isEnabled: live[.demotionEnable], firstWait: .milliseconds(live[.demotionWaitMs]))
+        return policy.decision(in: image, settings: settings, now: loop.now)
+    }
+}

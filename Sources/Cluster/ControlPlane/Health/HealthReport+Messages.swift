@@ -1,0 +1,32 @@
+import MartletBrokerHealth
+import MartletBytes
+import MartletKafkaMessages
+import MartletMetadata
+import MartletRuntime
+
+extension HealthReport {
+    /// Leaves out symptoms that only a later version knows.
+    init(_ message: DescribeQuorumResponse.BrokerHealth) {
+        let syncTimeMs = message.directories.map(\.syncTimeMs).filter { $0 >= 0 }.max()
+        self.init(
+            shardStall: .milliseconds(message.shardStallMs),
+            diskStall: .milliseconds(message.directories.map(\.stallMs).max() ?? 0),
+            syncTime: syncTimeMs.map { .milliseconds($0) }, accusations: message.accusations.compactMap(Accusation.init)
+        )
+    }
+}
+
+extension Accusation {
+    fileprivate init?(_ message: DescribeQuorumResponse.Accusation) {
+        guard let symptom = Symptom(rawValue: message.symptom) else { return nil }
+        self.init(
+            broker: NodeID(message.brokerId), epoch: BrokerEpoch(message.brokerEpoch), symptom: symptom,
+            measurement: .milliseconds(message.measurementMs))
+    }
+
+    var message: DescribeQuorumResponse.Accusation {
+        DescribeQuorumResponse.Accusation(
+            brokerId: broker.rawValue, brokerEpoch: epoch.rawValue, symptom: symptom.rawValue,
+            measurementMs: measurement.milliseconds)
+    }
+}
