@@ -166,7 +166,7 @@ package final class ControlThread {
         case .watch(let shards):
             contacts = shards
             isolation = IsolationWatch(
-                loop, shards, respondedAt: { [unowned self] in cluster?.etcdRespondedAt },
+                loop, shards, gate: context.gate, respondedAt: { [unowned self] in cluster?.etcdRespondedAt },
                 isLeftBehind: { [unowned self] in cluster?.isLeftBehind ?? false })
         case .publishStart(let done): publishStart(done)
         case .register(let endpoints, let done): register(endpoints, done)

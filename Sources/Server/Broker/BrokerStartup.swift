@@ -106,7 +106,8 @@ struct BrokerStartup {
         }
         for (index, directory) in directories.all.enumerated() {
             threads.directoryManagers.append(
-                try LogDirectoryManager(DirectoryIndex(index), of: directory, fileSystem, pool: context.pool))
+                try LogDirectoryManager(
+                    DirectoryIndex(index), of: directory, fileSystem, pool: threads.disks[index].writers))
         }
         let control = try startControlPlane(context, threads: &threads) { completion(.failure($0)) }
         let shards = try startShards(context, threads: &threads)
@@ -146,20 +147,21 @@ struct BrokerStartup {
         _ directories: OpenedDirectories, status: BrokerStatus, threads: inout StartedThreads
     ) throws -> BrokerContext {
         let pool = try BlockingPool(name: "pool")
-        threads.pool = pool
+        let movers = try BlockingPool(name: "mover")
+        threads.pools = [pool, movers]
         let compactors = try BlockingPool(
             name: "compactor", threads: max(min(configuration.compaction.threads, directories.all.count), 1))
         for (index, directory) in directories.all.enumerated() {
             threads.disks.append(
                 try DiskThreads(
                     index: index, directory: directory.directory, volume: fileSystem.volume(of: directory.path),
-                    writeAheadBytes: configuration.logs.writeAheadBytes, pool: pool))
+                    writeAheadBytes: configuration.logs.writeAheadBytes))
         }
         let limits = shareDescriptors()
         var random = ProcessRandomNumberGenerator()
         let partitions = PartitionEnvironment(
             nodeID: NodeID(configuration.nodeId), incarnationID: UUID.random(using: &random), shardCount: shardCount,
-            fileSystem: fileSystem, pool: pool, compactors: compactors, directories: directories.all,
+            fileSystem: fileSystem, pool: pool, movers: movers, compactors: compactors, directories: directories.all,
             diskThreads: threads.disks, openFileLimit: limits.logs, progress: status.progress)
         return BrokerContext(
             configuration: configuration, build: build, cluster: cluster, makeEtcdClient: makeEtcdClient,
@@ -277,7 +279,7 @@ struct BrokerStartup {
                 followers: { reply in shard.post(.call { reply($0.fetches.followers) }) },
                 setReachable: { reached in shard.post(.call { $0.partitions.roles.setReachableBrokers(reached) }) },
                 doubt: { brokers in shard.post(.call { $0.environment.lostBrokers.doubt(brokers) }) },
-                admit: { admits in shard.post(.call { $0.connections.admit(admits) }) },
+                ping: { reply in shard.post(.call { _ in reply() }) },
                 metadataWasCopied: { pointers in shard.post(.call { $0.partitions.metadataWasCopied(with: pointers) }) }
             )
         }

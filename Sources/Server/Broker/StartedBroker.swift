@@ -142,7 +142,7 @@ package struct StartedBroker: Sendable {
 
 /// The threads of a broker, to be stopped in the reverse order of their start.
 struct StartedThreads: Sendable {
-    var pool: BlockingPool?
+    var pools: [BlockingPool] = []
     var disks: [DiskThreads] = []
     var probes: [DiskProbe] = []
     var directoryManagers: [LogDirectoryManager] = []
@@ -161,6 +161,6 @@ struct StartedThreads: Sendable {
         for directoryManager in directoryManagers { directoryManager.stop() }
         for threads in disks { threads.stop() }
         for probe in probes { probe.stop() }
-        pool?.shutDown()
+        for pool in pools { pool.shutDown() }
     }
 }

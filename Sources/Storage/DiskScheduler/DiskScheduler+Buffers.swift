@@ -50,9 +50,7 @@ extension DiskScheduler {
                 let lacksDescriptor = descriptors.isFull && !log.isActiveSegmentOpen
                 guard mayBeginBuffers || log.bufferedOffset != nil || lacksDescriptor else { continue }
                 guard client.directory.rawValue == index, log.canBufferStaged(now: now) else { continue }
-                let isReserved = log.reserveSpaceForBuffer()
                 if log.isActiveSegmentOpen { descriptors.touch(log) }
-                guard isReserved else { continue }
                 let route = queue.assignRoute(to: client, log: log, hasBufferSpace: true, now: shard.now)
                 if route == .buffered { chosen.append(client) } else { log.keepDirectRoute() }
             }
@@ -87,25 +85,30 @@ extension DiskScheduler {
 
     // MARK: Flushing
 
-    /// Writes the client's buffer to its segment, or has the pool do that if the directory is slow.
+    /// Writes the client's buffer to its segment, or has the pool do that.
     ///
     /// - Returns: whether the buffer is empty now. If not, the log's staged batches and its sync are looked at again
     ///   when it is.
     func flush(_ client: any DiskClient) -> Bool {
+        if needsPool(client.directory), !isClosed { return flushOnPool(client) }
         let flush: BufferFlush?
         do {
             flush = try client.log.takeFlush()
         } catch {
-            return flushEnded(TimedWrite(failure: error), of: client)
+            return flushEnded(TimedWrite(untimed: .failure(error)), of: client)
         }
         guard let flush else { return client.log.bufferedOffset == nil }
         descriptors.touch(client.log)
-        guard directories[client.directory.rawValue].isSlow, !isClosed else {
-            let outcome = TimedWrite(flush.perform)
-            return flushEnded(outcome, of: client)
-        }
-        directories[client.directory.rawValue].poolWrites[ObjectIdentifier(client)] = shard.now
-        shard.run(on: pool, job: { TimedWrite(flush.perform) }) { [self] outcome in
+        return flushEnded(TimedWrite(flush.perform), of: client)
+    }
+
+    /// Returns whether the buffer was empty already.
+    private func flushOnPool(_ client: any DiskClient) -> Bool {
+        guard let flush = client.log.takeFlushWithoutOpening() else { return client.log.bufferedOffset == nil }
+        descriptors.touch(client.log)
+        let index = client.directory.rawValue
+        directories[index].poolWrites[ObjectIdentifier(client)] = shard.now
+        shard.run(on: directories[index].pool, job: { TimedWrite(flush.perform) }) { [self] outcome in
             poolWriteEnded(outcome, of: client)
             let isWritten = flushEnded(outcome, of: client)
             if isWritten { resume(client) }
@@ -115,7 +118,7 @@ extension DiskScheduler {
     }
 
     /// Reports the outcome of a flush to the log. Returns whether the buffer was written.
-    func flushEnded(_ outcome: TimedWrite, of client: any DiskClient) -> Bool {
+    func flushEnded(_ outcome: TimedWrite<Void>, of client: any DiskClient) -> Bool {
         client.log.flushEnded(isWritten: outcome.error == nil)
         if outcome.isSlow { directories[client.directory.rawValue].isSlow = true }
         guard let error = outcome.error else {

@@ -41,11 +41,12 @@ extension DiskScheduler {
         guard !directories[index].coldFlushes.isEmpty else { return }
         let job = exchange(&directories[index].coldFlushes, with: [])
         let flushes = job.map(\.flush)
-        shard.run(on: pool, job: { flushes.map { TimedWrite($0.perform).error } }) { [self] errors in
-            for (taken, error) in zip(job, errors) {
+        shard.run(on: directories[index].pool, job: { flushes.map { TimedWrite($0.perform).result } }) {
+            [self] results in
+            for (taken, result) in zip(job, results) {
                 directories[index].poolWrites[ObjectIdentifier(taken.client)] = nil
                 // These writes are expected to be slow, so their time says nothing about the directory.
-                let isWritten = flushEnded(TimedWrite(failure: error), of: taken.client)
+                let isWritten = flushEnded(TimedWrite(untimed: result), of: taken.client)
                 if isWritten { resume(taken.client) }
             }
             completeRetirements()

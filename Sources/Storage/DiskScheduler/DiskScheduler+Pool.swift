@@ -3,26 +3,36 @@ import MartletFiles
 import MartletLogStorage
 import MartletRuntime
 
-/// Writes to a slow directory. The blocking pool makes them, from copies of the batches, one at a time for each log.
+/// Writes that the shard must not make itself. The directory's pool makes them, from copies of the batches, one at a time
+/// for each log.
 extension DiskScheduler {
-    func writeOnPool(_ client: any DiskClient) throws(FileError) {
-        guard let write = try client.log.takeOwnedWrite() else { return }
+    /// A write may never return, so it is too late to learn from its time. With one directory all logs of the shard would wait
+    /// for that disk anyway. With several, the logs of the others must go on.
+    func needsPool(_ directory: DirectoryIndex) -> Bool {
+        directories.count > 1 || directories[directory.rawValue].isSlow
+    }
+
+    func writeOnPool(_ client: any DiskClient) {
+        guard let write = client.log.takeOwnedWrite() else { return }
         keepStaged(client)
-        directories[client.directory.rawValue].poolWrites[ObjectIdentifier(client)] = shard.now
-        shard.run(on: pool, job: { TimedWrite(write.perform) }) { [self] outcome in
+        let index = client.directory.rawValue
+        directories[index].poolWrites[ObjectIdentifier(client)] = shard.now
+        shard.run(on: directories[index].pool, job: { TimedWrite(write.perform) }) { [self] outcome in
             poolWriteEnded(outcome, of: client)
-            if let error = outcome.error {
-                writeFailed(client, with: error)
-            } else {
-                segmentWritten(client, offsets: write.offsets, bytes: write.byteCount, buffers: write.buffers)
+            switch outcome.result {
+            case .failure(let error): writeFailed(client, with: error)
+            case .success(let result):
+                segmentWritten(
+                    client, result: result, offsets: write.offsets, bytes: write.byteCount, buffers: write.buffers)
                 accountForKept(client)
                 self.write(client)
             }
+            descriptors.trimIfUrgent()
             completeRetirements()
         }
     }
 
-    func poolWriteEnded(_ outcome: TimedWrite, of client: any DiskClient) {
+    func poolWriteEnded<Value>(_ outcome: TimedWrite<Value>, of client: any DiskClient) {
         let index = client.directory.rawValue
         directories[index].poolWrites[ObjectIdentifier(client)] = nil
         shard.requestTick()
@@ -46,30 +56,44 @@ extension DiskScheduler {
         let after = client.log.keptBytes
         guard after != before else { return }
         keptBytes[id] = after == 0 ? nil : after
-        shard.chargeMemory(after - before)
+        directories[client.directory.rawValue].keptBytes += after - before
+        if !isStalled(client.directory) { shard.chargeMemory(after - before) }
+    }
+
+    /// Whether the directory's work has hung for so long that its logs must not get more batches.
+    public func isStalled(_ directory: DirectoryIndex) -> Bool { directories[directory.rawValue].isStalled }
+
+    /// Marks a directory as stalled, or as working again.
+    ///
+    /// The copies that wait for a stalled directory do not count against the shard's memory. They do not grow any more,
+    /// and they might else keep the shard from reading the batches for its other directories.
+    public func setStalled(_ isStalled: Bool, directory: DirectoryIndex) {
+        guard isStalled != self.isStalled(directory) else { return }
+        directories[directory.rawValue].isStalled = isStalled
+        let bytes = directories[directory.rawValue].keptBytes
+        shard.chargeMemory(isStalled ? -bytes : bytes)
     }
 }
 
 /// The outcome of a write.
-struct TimedWrite: Sendable {
-    let error: FileError?
+struct TimedWrite<Value: Sendable>: Sendable {
+    let result: Result<Value, FileError>
     /// Whether it took too long for a shard.
     let isSlow: Bool
 
+    var error: FileError? {
+        if case .failure(let error) = result { error } else { nil }
+    }
+
     /// The outcome of a write whose time does not count.
-    init(failure: FileError?) {
-        error = failure
+    init(untimed result: Result<Value, FileError>) {
+        self.result = result
         isSlow = false
     }
 
-    init(_ write: () throws(FileError) -> Void) {
+    init(_ write: () throws(FileError) -> Value) {
         let start = MonotonicTime.current()
-        do throws(FileError) {
-            try write()
-            error = nil
-        } catch {
-            self.error = error
-        }
+        result = Result(catching: write)
         isSlow = MonotonicTime.current() - start > DiskScheduler.longestWrite
     }
 }

@@ -14,7 +14,8 @@ public import MartletRuntime
 /// For syncs a directory has three states: *idle*; *syncing*, while one round is under way and further logs wait for
 /// the next; *failed*, permanently, after a write or sync error other than a lack of space. For writes it is *quick*,
 /// when the shard makes them itself, or *slow*, when the blocking pool makes them. It becomes slow when a write has
-/// blocked the shard for too long, and quick again when the pool has finished all writes and the last one was quick.
+/// blocked the shard for too long, and quick again when the pool has finished all writes and the last one was quick. With
+/// several directories the pool makes all writes.
 public final class DiskScheduler {
     /// A write that takes longer makes its directory slow.
     static let longestWrite = Interval.milliseconds(5)
@@ -24,7 +25,6 @@ public final class DiskScheduler {
     private static var writesBetweenClockReads: Int { Threshold.writesInTick.isSmall ? 1 : 32 }
 
     let shard: EventLoop
-    let pool: BlockingPool
     let limits: WriteBehindLimits
     /// Limits the open files of the shard's logs. Whoever reads a log has to touch it there.
     public let descriptors: LogDescriptors
@@ -54,15 +54,15 @@ public final class DiskScheduler {
     /// Creates the scheduler of a shard, whose limits are divided evenly among the directories.
     ///
     /// - Parameter threads: those of each log directory.
-    public init(shard: EventLoop, pool: BlockingPool, threads: [DiskThreads], limits: WriteBehindLimits) {
+    public init(shard: EventLoop, threads: [DiskThreads], limits: WriteBehindLimits) {
         self.limits = limits
         descriptors = LogDescriptors(limit: Threshold.openLogFiles.isSmall ? 1 : limits.openFiles)
         self.shard = shard
-        self.pool = pool
         for own in threads {
             let queue = own.writeAhead.map { WriteAheadQueue($0, scheduler: self) }
             let buffers = BufferedLogs(budget: limits.bufferBytes / threads.count)
-            directories.append(DirectoryState(syncThread: own.sync.mailbox, writeAhead: queue, buffers: buffers))
+            directories.append(
+                DirectoryState(syncThread: own.sync.mailbox, pool: own.writers, writeAhead: queue, buffers: buffers))
         }
         outcomes = shard.makeMailbox(of: SyncOutcome.self) { [unowned self] in roundEnded($0) }
     }
@@ -191,15 +191,15 @@ public final class DiskScheduler {
         if !postponed.isEmpty { shard.requestTick() }
     }
 
-    /// Writes the client's staged batches on this thread, or has the pool write them if the directory is slow.
+    /// Writes the client's staged batches on this thread, or has the pool write them.
     func write(_ client: any DiskClient) {
         do {
             while client.log.hasStagedWrites {
                 // Buffered batches lie before the staged ones in the file.
                 let isBufferEmpty = flush(client)
                 guard isBufferEmpty else { break }
-                if directories[client.directory.rawValue].isSlow {
-                    try writeOnPool(client)
+                if needsPool(client.directory) {
+                    writeOnPool(client)
                     return
                 }
                 try writeHere(client)
@@ -216,13 +216,14 @@ public final class DiskScheduler {
     private func writeHere(_ client: any DiskClient) throws(FileError) {
         let start = MonotonicTime.current()
         if client.keepsWrites {
-            guard let write = try client.log.takeOwnedWrite() else { return }
-            try write.perform()
-            segmentWritten(client, offsets: write.offsets, bytes: write.byteCount, buffers: write.buffers)
+            guard let write = client.log.takeOwnedWrite() else { return }
+            let result = try write.perform()
+            segmentWritten(
+                client, result: result, offsets: write.offsets, bytes: write.byteCount, buffers: write.buffers)
         } else {
-            guard let write = try client.log.takeWrite() else { return }
-            try write.perform()
-            segmentWritten(client, offsets: write.offsets, bytes: write.byteCount, buffers: nil)
+            guard let write = client.log.takeWrite() else { return }
+            let result = try write.perform()
+            segmentWritten(client, result: result, offsets: write.offsets, bytes: write.byteCount, buffers: nil)
         }
         if MonotonicTime.current() - start > DiskScheduler.longestWrite {
             directories[client.directory.rawValue].isSlow = true
@@ -233,7 +234,9 @@ public final class DiskScheduler {
     ///
     /// Unless it was offered buffer space, its route is chosen only now: the log may have failed or been retired while
     /// the pool was writing.
-    func segmentWritten(_ client: any DiskClient, offsets: Range<Int64>, bytes: Int, buffers: [Buffer]?) {
+    func segmentWritten(
+        _ client: any DiskClient, result: WriteResult, offsets: Range<Int64>, bytes: Int, buffers: [Buffer]?
+    ) {
         let log = client.log
         var isLogged = false
         if let queue = directories[client.directory.rawValue].writeAhead {
@@ -241,7 +244,7 @@ public final class DiskScheduler {
             isLogged = route == .logged
             if isLogged { queue.add(CollectionOfOne(client)) }
         }
-        log.writeCompleted(now: shard.wallTime, isLogged: isLogged)
+        log.writeCompleted(result, now: shard.wallTime, isLogged: isLogged)
         statistics.writes += 1
         statistics.bytesWritten += bytes
         guard !log.isRetired else { return }
@@ -425,6 +428,7 @@ public final class DiskScheduler {
 /// What one shard has under way in one log directory.
 struct DirectoryState {
     let syncThread: Mailbox<SyncMessage>
+    let pool: BlockingPool
     /// nil if the write-ahead log is turned off.
     let writeAhead: WriteAheadQueue?
     var buffers: BufferedLogs
@@ -434,6 +438,9 @@ struct DirectoryState {
     var syncing: SyncRound?
     var failure: FileError?
     var isSlow = false
+    var isStalled = false
+    /// The sum of `DiskScheduler.keptBytes` for the directory's clients.
+    var keptBytes = 0
     /// The clients with a write on the pool, and since when.
     var poolWrites: [ObjectIdentifier: MonotonicTime] = [:]
     /// The flushes that the pool gets at the end of this tick.
@@ -489,7 +496,7 @@ private struct Retirement {
 /// Counts of the scheduler's work since the process started.
 public struct DiskStatistics: Sendable {
     public var writes = 0
-    /// The writes that the blocking pool made, because the disk was slow.
+    /// The writes that the blocking pool made, because the disk was slow or is one of several.
     public var poolWrites = 0
     public var bytesWritten = 0
     /// Bytes of entries that became durable in write-ahead logs.

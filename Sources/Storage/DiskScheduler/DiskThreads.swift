@@ -2,11 +2,16 @@ public import MartletFiles
 public import MartletLogStorage
 public import MartletRuntime
 
-/// The threads that make the writes to one log directory durable. They are two, so that no frame waits for the sync of
-/// a segment.
+/// The threads that work in one log directory. They do nothing else, so a directory that hangs holds up no other work.
+///
+/// Two of them make writes durable, so that no frame waits for the sync of a segment.
 public struct DiskThreads: Sendable {
     let sync: SyncThread
     let writeAhead: WriteAheadThread?
+    /// For jobs that change files.
+    public let writers: BlockingPool
+    /// For jobs that only read. A frozen file system holds all writers, but can still be read.
+    public let readers: BlockingPool
 
     /// Starts the threads. No write-ahead log of an earlier start may be left when the first batch is appended.
     ///
@@ -15,8 +20,10 @@ public struct DiskThreads: Sendable {
     ///   - writeAheadBytes: the most that the write-ahead log may take on the disk; 0 for none.
     /// - Throws: if a thread or its event loop cannot be created.
     public init(
-        index: Int, directory: LogDirectory, volume: any Volume, writeAheadBytes: Int, pool: BlockingPool
+        index: Int, directory: LogDirectory, volume: any Volume, writeAheadBytes: Int
     ) throws(SystemError) {
+        writers = try BlockingPool(name: "write-\(index)")
+        readers = try BlockingPool(name: "read-\(index)")
         let sync = try SyncThread(directory: index, on: volume)
         self.sync = sync
         guard writeAheadBytes > 0 else {
@@ -24,7 +31,7 @@ public struct DiskThreads: Sendable {
             return
         }
         do throws(SystemError) {
-            writeAhead = try WriteAheadThread(index: index, directory: directory, limit: writeAheadBytes, pool: pool)
+            writeAhead = try WriteAheadThread(index: index, directory: directory, limit: writeAheadBytes, pool: writers)
         } catch {
             sync.stop()
             throw error
@@ -35,5 +42,7 @@ public struct DiskThreads: Sendable {
     public func stop() {
         writeAhead?.stop()
         sync.stop()
+        writers.shutDown()
+        readers.shutDown()
     }
 }

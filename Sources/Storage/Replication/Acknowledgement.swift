@@ -19,6 +19,12 @@ public struct AcknowledgementToken: Sendable, Hashable {
         self.session = session
         self.request = request
     }
+
+    /// The `session` of a coordinator's token. No connection has this number.
+    public static let coordinatorSession: UInt64 = 0
+
+    /// Whether a coordinator waits for the batch, and not a connection.
+    public var isOfCoordinator: Bool { session == AcknowledgementToken.coordinatorSession }
 }
 
 /// The outcome of a batch that a produce request waits for.
@@ -44,4 +50,6 @@ public enum StorageFailure: Sendable, Equatable {
     case closed
     /// The broker does not lead the partition any more. Another one may still commit the batch, or have cut it.
     case deposed
+    /// The log directory does not respond. The batch stays in the log, and may still be committed.
+    case stalled
 }

@@ -60,17 +60,25 @@ struct CommitWaiters {
         to endOffset: Int64, because failure: StorageFailure, into acknowledgements: inout [Acknowledgement]
     ) {
         while let last = batches.last, last.endOffset > endOffset { _ = batches.popLast() }
-        CommitWaiters.revert(&byLeader, to: endOffset, because: failure, into: &acknowledgements)
-        CommitWaiters.revert(&byAll, to: endOffset, because: failure, into: &acknowledgements)
+        fail(because: failure, into: &acknowledgements) { end, _ in end > endOffset }
     }
 
-    private static func revert(
-        _ waiters: inout Deque<(endOffset: Int64, token: AcknowledgementToken)>, to endOffset: Int64,
-        because failure: StorageFailure, into acknowledgements: inout [Acknowledgement]
+    /// Fails the waiters that `isFailed` picks by their end offset and their token.
+    mutating func fail(
+        because failure: StorageFailure, into acknowledgements: inout [Acknowledgement],
+        where isFailed: (Int64, AcknowledgementToken) -> Bool
+    ) {
+        CommitWaiters.fail(&byLeader, because: failure, into: &acknowledgements, where: isFailed)
+        CommitWaiters.fail(&byAll, because: failure, into: &acknowledgements, where: isFailed)
+    }
+
+    private static func fail(
+        _ waiters: inout Deque<(endOffset: Int64, token: AcknowledgementToken)>, because failure: StorageFailure,
+        into acknowledgements: inout [Acknowledgement], where isFailed: (Int64, AcknowledgementToken) -> Bool
     ) {
         var kept: Deque<(endOffset: Int64, token: AcknowledgementToken)> = []
         for waiter in waiters {
-            if waiter.endOffset > endOffset {
+            if isFailed(waiter.endOffset, waiter.token) {
                 acknowledgements.append(Acknowledgement(token: waiter.token, outcome: .failed(failure)))
             } else {
                 kept.append(waiter)

@@ -257,6 +257,13 @@ public final class Partition {
         waiters.revert(to: endOffset, because: failure, into: &acknowledgements)
     }
 
+    /// Fails the produce requests that wait for a disk that does not respond. Their batches stay in the log.
+    ///
+    /// Coordinators go on waiting: after a failure they would undo decisions that are committed later.
+    public func failWaitingProduces(into acknowledgements: inout [Acknowledgement]) {
+        waiters.fail(because: .stalled, into: &acknowledgements) { _, token in !token.isOfCoordinator }
+    }
+
     /// The partition accepts no more writes, and every waiting request fails. Records below the high watermark can
     /// still be read.
     public func fail(_ failure: StorageFailure, into acknowledgements: inout [Acknowledgement]) {

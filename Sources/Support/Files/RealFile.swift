@@ -11,7 +11,11 @@ final class RealFile: File {
         number = descriptor
     }
 
-    deinit { close(number) }
+    deinit {
+        var status = stat()
+        let isDeleted = fstat(number, &status) == 0 && status.st_nlink == 0
+        if isDeleted { closeInBackground(number) } else { close(number) }
+    }
 
     var descriptor: Int32? { number }
 
@@ -100,6 +104,21 @@ final class RealFile: File {
             return
         }
     }
+}
+
+/// Closes a deleted file on a thread of its own, or on this one if the kernel has no other.
+///
+/// The last `close` of such a file frees its blocks. That takes long for a large one, and waits for a frozen file system. The
+/// last reference is often an event loop's, which was still sending from the file.
+private func closeInBackground(_ descriptor: Int32) {
+    var thread = pthread_t()
+    let code = pthread_create(
+        &thread, nil,
+        { argument in
+            close(Int32(Int(bitPattern: argument)))
+            return nil
+        }, UnsafeMutableRawPointer(bitPattern: Int(descriptor)))
+    if code == 0 { pthread_detach(thread) } else { close(descriptor) }
 }
 
 /// An exclusive `flock`: it belongs to the open file, so that a second opening in the same process is refused as well.

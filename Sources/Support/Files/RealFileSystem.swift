@@ -17,6 +17,9 @@ public struct RealFileSystem: FileSystem {
             case .createPrivate: O_RDWR | O_CREAT | O_EXCL
             }
         let permissions: mode_t = mode == .createPrivate ? 0o600 : 0o644
+        // Linux lets an open for writing wait for a frozen file system if it has to look the name up. After this look-up the
+        // name is in its cache.
+        if mode == .readWrite { _ = access(path, F_OK) }
         let descriptor = try call("open", path) { Glibc.open(path, flags | O_CLOEXEC, permissions) }
         return RealFile(path: path, owning: descriptor)
     }

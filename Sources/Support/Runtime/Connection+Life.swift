@@ -75,6 +75,7 @@ extension Connection {
         releaseOutputBuffer()
         eventLoop.memory.charge(-charged)
         charged = 0
+        gate?.remove(descriptor)
         Socket.close(descriptor)
         let handler = self.handler
         self.handler = nil

@@ -32,6 +32,8 @@ public final class Connection {
     let transport: Transport
     var key = SlotKey(index: 0, generation: 0)
     var handler: (any ConnectionHandler)?
+    /// The gate that knows `descriptor`.
+    var gate: ConnectionGate?
 
     var state = State.open
     /// Why the connection is closed, or will be. Set as soon as input ends.

@@ -3,11 +3,22 @@ import Synchronization
 
 /// A connection that was accepted and belongs to no event loop yet. If nobody adopts it, it is closed with the last reference.
 public final class ConnectionHandoff: Sendable {
+    fileprivate struct OwnedSocket {
+        let descriptor: Int32
+        /// The gate that knows the descriptor.
+        var gate: ConnectionGate?
+
+        func close() {
+            gate?.remove(descriptor)
+            Socket.close(descriptor)
+        }
+    }
+
     public let peer: SocketAddress
-    private let descriptor: Mutex<Int32?>
+    private let socket: Mutex<OwnedSocket?>
 
     init(descriptor: Int32, peer: SocketAddress) {
-        self.descriptor = Mutex(descriptor)
+        socket = Mutex(OwnedSocket(descriptor: descriptor))
         self.peer = peer
     }
 
@@ -21,16 +32,18 @@ public final class ConnectionHandoff: Sendable {
         return (ConnectionHandoff(descriptor: ends[0], peer: peer), ConnectionHandoff(descriptor: ends[1], peer: peer))
     }
 
-    deinit {
-        if let descriptor = claim() { Socket.close(descriptor) }
-    }
+    deinit { claim()?.close() }
 
-    fileprivate func claim() -> Int32? {
-        descriptor.withLock { (descriptor) -> Int32? in
-            defer { descriptor = nil }
-            return descriptor
+    /// Returns whether the gate admits the connection.
+    func pass(_ gate: ConnectionGate) -> Bool {
+        socket.withLock { socket in
+            guard let descriptor = socket?.descriptor else { return false }
+            socket?.gate = gate
+            return gate.admit(descriptor: descriptor)
         }
     }
+
+    fileprivate func claim() -> OwnedSocket? { socket.withLock { $0.take() } }
 }
 
 extension EventLoop {
@@ -42,11 +55,13 @@ extension EventLoop {
         _ handoff: ConnectionHandoff, options: ConnectionOptions = ConnectionOptions(),
         accept: (Connection) -> (any ConnectionHandler)?
     ) throws(SystemError) {
-        guard let descriptor = handoff.claim() else { return }
+        guard let socket = handoff.claim() else { return }
         do throws(SystemError) {
-            admit(try open(descriptor, peer: handoff.peer, options: options), accept)
+            let connection = try open(socket.descriptor, peer: handoff.peer, options: options)
+            connection.gate = socket.gate
+            admit(connection, accept)
         } catch {
-            Socket.close(descriptor)
+            socket.close()
             throw error
         }
     }

@@ -16,7 +16,9 @@ public final class Listener {
     public var localPort: UInt16 { localAddress.port }
 
     private let eventLoop: EventLoop
-    private let descriptor: Int32
+    let descriptor: Int32
+    /// The gate that knows `descriptor`.
+    var gate: ConnectionGate?
     private let use: Use
     private let key: SlotKey
     private var isOpen = true
@@ -41,6 +43,7 @@ public final class Listener {
         eventLoop.poll.remove(descriptor)
         eventLoop.slots.remove(key)
         eventLoop.listeners.removeAll { $0 === self }
+        gate?.remove(descriptor)
         Socket.closeListening(descriptor)
     }
 

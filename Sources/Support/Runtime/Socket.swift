@@ -85,6 +85,12 @@ enum Socket {
         shutdown(descriptor, Int32(SHUT_WR))
     }
 
+    /// Shuts down both sides. The peer and the socket's event loop see the end of the connection.
+    static func shutDown(_ descriptor: Int32) {
+        if let simulation = Simulation.onThisThread { return simulation.network.shutDown(descriptor) }
+        shutdown(descriptor, Int32(SHUT_RDWR))
+    }
+
     /// Frees the port at once, even while a child process that is just being started still has a copy of the descriptor.
     static func closeListening(_ descriptor: Int32) {
         if Simulation.onThisThread == nil { shutdown(descriptor, Int32(SHUT_RD)) }

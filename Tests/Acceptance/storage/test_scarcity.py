@@ -20,6 +20,7 @@ from testkit.clients import create_topic
 from testkit.clusters import Cluster
 from testkit.raw import Raw
 from testkit.record_batches import build_batch
+from testkit.volumes import Volume
 from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly, pytest.mark.timeout(400)]
@@ -176,13 +177,8 @@ def test_a_used_reserve_for_deletions_is_refilled(make_broker, small_disk):
 
 @pytest.fixture
 def ext4_disk(tmp_path):
-    image, place = tmp_path / "image", tmp_path / "disk"
-    place.mkdir()
-    subprocess.run(["mkfs.ext4", "-q", image, "64M"], check=True)
-    if subprocess.run(["mount", "-o", "loop", image, place]).returncode != 0:
-        pytest.skip("cannot mount here")
-    yield place
-    subprocess.run(["umount", "-l", place], check=True)
+    with Volume(tmp_path / "disk", megabytes=64) as volume:
+        yield volume.path
 
 
 def test_the_balancer_replaces_the_idle_replicas_of_a_failed_disk_too(tmp_path, ext4_disk):

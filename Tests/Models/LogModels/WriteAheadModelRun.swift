@@ -117,16 +117,16 @@ package struct WriteAheadModelRun: ModelRun {
         defer { withExtendedLifetime(staged) {} }
         let now = WriteAheadModelRun.now
         _ = log.append(staged.pointer, leaderEpoch: 0, now: now)
-        if generator.chance(0.6), log.canBufferStaged(now: now), log.reserveSpaceForBuffer() {
+        if generator.chance(0.6), log.canBufferStaged(now: now) {
             let size = staged.pointer.count
             return log.bufferStaged(
                 Slice(buffer: logNextWrite(log), offset: WriteAheadEntry.writeHeaderSize, count: size), now: now)
         }
         try flush(log)
-        try log.takeWrite()?.perform()
+        guard let result = try log.takeWrite()?.perform() else { preconditionFailure("a batch was staged") }
         let isLogged = log.nextWrite.kind == .loggable && generator.chance(0.8)
         if isLogged { _ = logNextWrite(log) } else { trace.append("write \(records.count - 1) directly") }
-        log.writeCompleted(now: now, isLogged: isLogged)
+        log.writeCompleted(result, now: now, isLogged: isLogged)
     }
 
     private mutating func logNextWrite(_ log: Log) -> Buffer {

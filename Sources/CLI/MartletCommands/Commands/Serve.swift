@@ -23,6 +23,8 @@ func serve(_ options: BrokerOptions, isEphemeral: Bool, readyFile: String?, logF
     umask(umask(0) | 0o007)
     _ = ProcessSetup.raiseDescriptorLimit()
     ProcessSetup.block(endingSignals)
+    // The sink's thread has to begin with the signals blocked.
+    if isStandardErrorAFile { LogSystem.shared.setSink(try FileLogSink(FileDescriptorSink.standardError)) }
     if parent == 1 {
         log.warning("the parent is process 1: if the real one has ended already, only a signal stops the broker")
     }
@@ -41,6 +43,13 @@ func serve(_ options: BrokerOptions, isEphemeral: Bool, readyFile: String?, logF
         notify { () throws(SystemError) in try manager.hasFailed(failure.reasons[0]) }
         throw failure.exitCode
     }
+}
+
+/// Whether the error stream is a regular file, and not a pipe, a socket or a terminal.
+private var isStandardErrorAFile: Bool {
+    var status = stat()
+    let result = fstat(STDERR_FILENO, &status)
+    return result == 0 && status.st_mode & S_IFMT == S_IFREG
 }
 
 /// - Parameter parent: the broker stops when this process is no longer its parent.

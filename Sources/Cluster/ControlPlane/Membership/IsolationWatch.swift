@@ -16,6 +16,7 @@ final class IsolationWatch {
 
     private let loop: EventLoop
     private let shards: [ShardContacts]
+    private let gate: ConnectionGate
     /// When etcd last responded; nil for a broker that is not a member of a cluster now.
     private let respondedAt: () -> MonotonicTime?
     /// Whether the others go on without this broker, by metadata that it has not read.
@@ -25,11 +26,12 @@ final class IsolationWatch {
     private var isClosed = false
 
     init(
-        _ loop: EventLoop, _ shards: [ShardContacts], respondedAt: @escaping () -> MonotonicTime?,
+        _ loop: EventLoop, _ shards: [ShardContacts], gate: ConnectionGate, respondedAt: @escaping () -> MonotonicTime?,
         isLeftBehind: @escaping () -> Bool
     ) {
         self.loop = loop
         self.shards = shards
+        self.gate = gate
         self.respondedAt = respondedAt
         self.isLeftBehind = isLeftBehind
         loop.repeat(every: IsolationWatch.interval) { [weak self] in self?.look() }
@@ -48,7 +50,7 @@ final class IsolationWatch {
             "this broker has lost etcd, and the others go on without it: it closes its connections until it has caught up"
         )
         isClosed = true
-        for shard in shards { shard.admit(false) }
+        gate.close()
     }
 
     /// To be called when the shards have been sent a change of the metadata.
@@ -56,7 +58,7 @@ final class IsolationWatch {
         guard isClosed, !isLeftBehind() else { return }
         log.info("this broker has caught up with the metadata: it takes connections again")
         isClosed = false
-        for shard in shards { shard.admit(true) }
+        gate.reopen(after: shards)
     }
 
     /// Collects the recent contacts of each shard in turn, then sends their union to all shards.

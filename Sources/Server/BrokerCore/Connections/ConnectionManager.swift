@@ -31,8 +31,9 @@ package final class ConnectionManager {
     private var accepted: UInt64 = 0
     /// The number of refused connections that wait to be closed. Used only on the first shard.
     private var delayedConnections = 0
+    private var gate: ConnectionGate { view.context.gate }
     /// False while the other brokers go on without this one, so that its users and permissions may be out of date.
-    package private(set) var admits = true
+    package var admits: Bool { gate.isOpen }
 
     /// Creates the manager of one shard.
     ///
@@ -73,16 +74,17 @@ package final class ConnectionManager {
 
     // MARK: Accepting
 
-    /// Sets whether connections are served. If not, all are closed and new ones are refused.
-    package func admit(_ admits: Bool) {
-        self.admits = admits
-        if admits { return }
-        for session in sessions.all { session.connection.close(afterFlush: false) }
-    }
-
     /// Opens a listener on an address. Connections are accepted after `EventLoop.startAccepting`, and are given to the
     /// shards in turn.
     package func listen(on address: SocketAddress, as listener: ListenerInfo) throws(SystemError)
+        -> MartletRuntime.Listener
+    {
+        let socket = try openSocket(on: address, as: listener)
+        gate.add(socket)
+        return socket
+    }
+
+    private func openSocket(on address: SocketAddress, as listener: ListenerInfo) throws(SystemError)
         -> MartletRuntime.Listener
     {
         let backlog = Int32(clamping: view.configurationAtStart.network.listenBacklog)
@@ -118,7 +120,8 @@ package final class ConnectionManager {
 
     /// Accepts a connection in a broker with one shard, unless a limit refuses it.
     private func acceptHere(_ connection: Connection, on listener: ListenerInfo) -> (any ConnectionHandler)? {
-        guard admits else { return nil }
+        let isAdmitted = gate.admit(connection)
+        guard isAdmitted else { return nil }
         guard let refusal = countOrRefuse(connection.peer) else {
             accepted += 1
             return accept(connection, on: listener, ordinal: accepted)
@@ -134,6 +137,8 @@ package final class ConnectionManager {
 
     /// Assigns a connection to a shard round-robin, unless a limit refuses it. Called on the first shard.
     package func handOver(_ handoff: ConnectionHandoff, on listener: ListenerInfo) {
+        let isAdmitted = gate.admit(handoff)
+        guard isAdmitted else { return }
         if let refusal = countOrRefuse(handoff.peer) {
             // Releasing the last reference to a handoff closes its connection.
             delay(refusal) { withExtendedLifetime(handoff) {} }

@@ -26,6 +26,8 @@ package final class BrokerContext: Sendable {
     package let status: BrokerStatus
     /// How many connections the process has file descriptors for.
     let connectionLimit: Int
+    /// Knows the connections of all listeners, so that the control plane can end them without the shards.
+    package let gate = ConnectionGate()
     package let partitions: PartitionEnvironment
     /// Threads that find the addresses of other brokers. A name server that does not respond blocks no disk thread.
     package let resolvers: BlockingPool

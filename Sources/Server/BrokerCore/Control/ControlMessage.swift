@@ -56,20 +56,21 @@ package struct ShardContacts: Sendable {
     package let setReachable: @Sendable (Set<NodeID>?) -> Void
     /// Notifies the shard of brokers that may just have died.
     package let doubt: @Sendable (Set<NodeID>) -> Void
-    /// Sets whether the shard accepts connections. If not, it closes the open ones.
-    package let admit: @Sendable (Bool) -> Void
+    /// Replies when the shard has handled all messages that it was sent before.
+    package let ping: @Sendable (_ reply: @escaping @Sendable () -> Void) -> Void
     /// Notifies the shard that the broker's copy of the metadata is durable, with these pointers into the bucket.
     package let metadataWasCopied: @Sendable (RemoteImage) -> Void
 
     package init(
         followers: @escaping @Sendable (_ reply: @escaping @Sendable ([NodeID: MonotonicTime]) -> Void) -> Void,
         setReachable: @escaping @Sendable (Set<NodeID>?) -> Void, doubt: @escaping @Sendable (Set<NodeID>) -> Void,
-        admit: @escaping @Sendable (Bool) -> Void, metadataWasCopied: @escaping @Sendable (RemoteImage) -> Void
+        ping: @escaping @Sendable (_ reply: @escaping @Sendable () -> Void) -> Void,
+        metadataWasCopied: @escaping @Sendable (RemoteImage) -> Void
     ) {
         self.followers = followers
         self.setReachable = setReachable
         self.doubt = doubt
-        self.admit = admit
+        self.ping = ping
         self.metadataWasCopied = metadataWasCopied
     }
 }

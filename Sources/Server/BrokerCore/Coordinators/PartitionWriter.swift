@@ -8,8 +8,6 @@ import MartletRuntime
 /// Lets the coordinators of one shard append before the writes of a tick, and notifies them when their batches are
 /// committed or have failed.
 package final class PartitionWriter {
-    /// The session number in acknowledgements for coordinators. Sessions of connections have numbers from 1 on.
-    private static let coordinators: UInt64 = 0
 
     package let loop: EventLoop
     /// Runs jobs that wait for the disk.
@@ -73,11 +71,9 @@ package final class PartitionWriter {
         let number = nextNumber
         nextNumber += 1
         waiters[number] = completion
-        return AcknowledgementToken(shard: shard, slot: 0, session: PartitionWriter.coordinators, request: number)
+        return AcknowledgementToken(
+            shard: shard, slot: 0, session: AcknowledgementToken.coordinatorSession, request: number)
     }
-
-    /// Whether a token was made by a writer, and not by a connection.
-    static func owns(_ token: AcknowledgementToken) -> Bool { token.session == coordinators }
 
     /// Passes the acknowledgement of one of this writer's tokens to its completion.
     func acknowledged(_ acknowledgement: Acknowledgement) {

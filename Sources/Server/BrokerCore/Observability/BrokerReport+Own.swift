@@ -12,7 +12,7 @@ extension BrokerReport {
         writer.sample(sum { $0.disk.writes })
         writer.begin(
             "martlet_disk_pool_writes_total", .counter,
-            "Writes to logs made on the blocking pool, because the disk was slow.")
+            "Writes to logs made on the blocking pool, because the disk was slow or is one of several.")
         writer.sample(sum { $0.disk.poolWrites })
         writer.begin("martlet_disk_written_bytes_total", .counter, "Bytes written to logs.")
         writer.sample(sum { $0.disk.bytesWritten })

@@ -209,7 +209,7 @@ extension BrokerShard: PartitionEvents {
     }
 
     package func acknowledged(_ acknowledgement: Acknowledgement) {
-        if PartitionWriter.owns(acknowledgement.token) {
+        if acknowledgement.token.isOfCoordinator {
             writer.acknowledged(acknowledgement)
         } else {
             connections.acknowledged(acknowledgement)

@@ -3,83 +3,6 @@ import MartletBytes
 import MartletClocks
 import MartletFiles
 
-/// One write of staged batches to one file, with what has to be done around it.
-///
-/// It borrows the staged batches, so it must be performed before the tick ends; an `OwnedLogWrite` need not.
-public struct LogWrite {
-    public let file: any File
-    public let position: Int64
-    /// The offsets of the batches.
-    public let offsets: Range<Int64>
-    public let pieces: [UnsafeRawBufferPointer]
-    let allocation: Range<Int64>?
-    let indexWrites: [(file: any File, write: IndexWrite)]
-    /// The path of the file if this write creates it and an empty one must not remain; nil otherwise.
-    let createdPath: String?
-    let fileSystem: any FileSystem
-
-    /// Performs the write. After an error the file has its old length, so that no part of the write remains. If it
-    /// cannot be cut back, the error of the cut is thrown.
-    ///
-    /// - Throws: if the batches or the index entries cannot be written.
-    public func perform() throws(FileError) {
-        do {
-            if let allocation {
-                // If the space cannot be reserved, the write itself may still succeed or report the error.
-                try? file.allocate(at: allocation.lowerBound, count: Int64(allocation.count))
-            }
-            try file.writeAll(pieces, at: position)
-            for (file, write) in indexWrites { try write.perform(on: file) }
-        } catch {
-            try file.truncate(to: position)
-            for (file, write) in indexWrites { try file.truncate(to: write.position) }
-            if let createdPath { try fileSystem.removeIfPresent(createdPath) }
-            throw error
-        }
-    }
-
-    public var byteCount: Int { pieces.reduce(0) { $0 + $1.count } }
-}
-
-/// The same write with its own copy of the bytes, for the blocking pool and for clients that want to keep what was
-/// written.
-public struct OwnedLogWrite: Sendable {
-    public let offsets: Range<Int64>
-    /// Whole batches, in order.
-    public let buffers: [Buffer]
-    let file: any File
-    let position: Int64
-    let allocation: Range<Int64>?
-    let indexWrites: [(file: any File, write: IndexWrite)]
-    let createdPath: String?
-    let fileSystem: any FileSystem
-
-    init(_ write: LogWrite, keptIn buffers: [Buffer]) {
-        offsets = write.offsets
-        self.buffers = buffers
-        file = write.file
-        position = write.position
-        allocation = write.allocation
-        indexWrites = write.indexWrites
-        createdPath = write.createdPath
-        fileSystem = write.fileSystem
-    }
-
-    /// As `LogWrite.perform`.
-    ///
-    /// - Throws: if the batches or the index entries cannot be written.
-    public func perform() throws(FileError) {
-        // The pieces point into the buffers, which `self` keeps alive.
-        let pieces = buffers.map { buffer in buffer.withUnsafeBytes { $0 } }
-        try LogWrite(
-            file: file, position: position, offsets: offsets, pieces: pieces, allocation: allocation,
-            indexWrites: indexWrites, createdPath: createdPath, fileSystem: fileSystem
-        ).perform()
-    }
-
-    public var byteCount: Int { buffers.reduce(0) { $0 + $1.count } }
-}
-
 /// What a failed write did to the log.
 public struct WriteFailure: Sendable, Equatable {
     public var error: FileError
@@ -101,43 +24,45 @@ extension Log {
     }
 
     /// The next write; nil if there is none, one is under way, or the buffer has to be flushed first. `writeCompleted`
-    /// or `writeFailed` must follow, also when this call itself throws.
-    ///
-    /// - Throws: if a file cannot be opened or created, or the directory cannot be synced.
-    public func takeWrite() throws(FileError) -> LogWrite? {
+    /// or `writeFailed` must follow. It makes no system call.
+    public func takeWrite() -> LogWrite? {
         guard hasStagedWrites, buffer.isEmpty else { return nil }
         isWriteInFlight = true
         guard let index = segments.index(of: staged[0].segment) else {
             preconditionFailure("a staged write has no segment")
         }
-        try createGapMarkerIfNeeded()
-        let (file, createdPath) = try openForWriting(index)
-        let indexWrites: [(file: any File, write: IndexWrite)] = try orRemoving(createdPath) { () throws(FileError) in
-            try self.indexWrites(index)
-        }
-        return LogWrite(
-            file: file, position: staged[0].position, offsets: nextWriteOffsets,
-            pieces: staged[0].pieces, allocation: allocation(index, upTo: staged[0].end),
-            indexWrites: indexWrites, createdPath: createdPath, fileSystem: location.fileSystem)
+        let target = WriteTarget(
+            location: location, segment: staged[0].segment, file: segmentFile(index), position: staged[0].position,
+            allocation: allocation(index, upTo: staged[0].end), indexWrites: indexWrites(index),
+            createsGapMarker: nextWriteHasFirstGap)
+        return LogWrite(offsets: nextWriteOffsets, pieces: staged[0].pieces, target: target)
     }
 
     /// As `takeWrite`, with a copy of the bytes.
-    ///
-    /// - Throws: if a file cannot be opened or created, or the directory cannot be synced.
-    public func takeOwnedWrite() throws(FileError) -> OwnedLogWrite? {
-        guard let write = try takeWrite() else { return nil }
+    public func takeOwnedWrite() -> OwnedLogWrite? {
+        guard let write = takeWrite() else { return nil }
         staged[0].keep()
-        return OwnedLogWrite(write, keptIn: staged[0].kept)
+        return OwnedLogWrite(offsets: write.offsets, buffers: staged[0].kept, target: write.target)
     }
 
     /// The write that `takeWrite` returned is done.
     ///
     /// - Parameters:
+    ///   - result: what its `perform` has returned.
     ///   - now: the time from which `flush.ms` counts.
     ///   - isLogged: whether the write-ahead log was given the write. `writeConfirmed` or `writeRefused` follows then.
-    public func writeCompleted(now: WallTime, isLogged: Bool = false) {
+    public func writeCompleted(_ result: WriteResult, now: WallTime, isLogged: Bool = false) {
         precondition(isWriteInFlight, "no write is under way")
         isWriteInFlight = false
+        if nextWriteHasFirstGap {
+            hasGaps = true
+            syncState.dirty.directory = true
+        }
+        completeNextWrite(result, now: now, isLogged: isLogged)
+    }
+
+    /// - Parameter result: nil for a write that has gone into the buffer.
+    func completeNextWrite(_ result: WriteResult?, now: WallTime, isLogged: Bool) {
         precondition(staged[0].before.logEndOffset == writtenOffset, "each write begins where the one before has ended")
         let segment = staged[0].segment
         let end = staged[0].end
@@ -146,6 +71,7 @@ extension Log {
         if let indexFlush, indexFlush.abortedTransactions > 0, segments.segments[index].storedAbortedTransactions == 0 {
             syncState.dirty.directory = true
         }
+        if let result { segments.segments[index].adopt(result) }
         segments.segments[index].written(upTo: end, flushed: indexFlush)
         if !segments.segments[index].exists {
             segments.segments[index].exists = true
@@ -160,7 +86,7 @@ extension Log {
         snapshots.written(bytes: byteCount)
     }
 
-    /// The write failed, or `takeWrite` threw: everything staged is reverted. After a full disk or a lack of
+    /// The write failed: everything staged is reverted. After a full disk or a lack of
     /// descriptors the next append may succeed; after any other error the log is fenced.
     @discardableResult
     public func writeFailed(_ error: FileError) -> WriteFailure {
@@ -182,9 +108,9 @@ extension Log {
     /// Writes everything staged on the calling thread. nil on success.
     public func writeStaged(now: WallTime) -> WriteFailure? {
         do {
-            while let write = try takeWrite() {
-                try write.perform()
-                writeCompleted(now: now)
+            while let write = takeWrite() {
+                let result = try write.perform()
+                writeCompleted(result, now: now)
             }
             return nil
         } catch {
@@ -219,41 +145,15 @@ extension StagedWrite {
 // MARK: - What goes with a write
 
 extension Log {
-    /// Recovery takes a gap behind the recovery point for damage, unless the directory has this marker.
-    private func createGapMarkerIfNeeded() throws(FileError) {
-        guard !hasGaps, staged.contains(where: \.hasGap) else { return }
-        _ = try location.fileSystem.open("\(location.directory)/\(LogFiles.gapMarker)", .readWriteCreate)
-        hasGaps = true
-        syncState.dirty.directory = true
-        syncState.writeAhead.needsDirectSync = true
-    }
+    /// Whether the next write has to create the marker that `hasGaps` stands for.
+    var nextWriteHasFirstGap: Bool { staged[0].hasGap && !hasGaps }
 
-    /// The segment's file. `createdPath` is set if the file was created for this write and must not remain empty.
-    private func openForWriting(_ index: Int) throws(FileError) -> (file: any File, createdPath: String?) {
-        if segments.segments[index].exists { return (try segments.segments[index].openFile(location), nil) }
-        let path = location.path(segments.segments[index].baseOffset, .log)
-        // After a power loss the name of this segment might exist without those of earlier ones, and the log would seem
-        // to begin here.
-        if !syncState.areNamesDurable {
-            try location.fileSystem.syncDirectory(location.directory)
-            syncState.areNamesDurable = true
+    private func segmentFile(_ index: Int) -> WriteTarget.SegmentFile {
+        guard segments.segments[index].exists else {
+            return .missing(isFirstOfLog: index == 0, areEarlierNamesDurable: syncState.areNamesDurable)
         }
-        let log = try location.fileSystem.open(path, .replace)
-        segments.segments[index].log = log
-        return (log, index > 0 ? path : nil)
-    }
-
-    /// Removes the new segment's file if `body` throws: the segment before goes on, with offsets past the new file's
-    /// name.
-    private func orRemoving<Result>(
-        _ createdPath: String?, _ body: () throws(FileError) -> Result
-    ) throws(FileError) -> Result {
-        do {
-            return try body()
-        } catch {
-            if let createdPath { try location.fileSystem.removeIfPresent(createdPath) }
-            throw error
-        }
+        guard let file = segments.segments[index].log else { return .closed }
+        return .open(file)
     }
 
     /// The part of the segment's file to reserve with a write that ends at `end`; nil if there is none.
@@ -269,26 +169,16 @@ extension Log {
     }
 
     /// The index entries to write along with a batch: none until enough of them have been collected.
-    private func indexWrites(_ index: Int) throws(FileError) -> [(file: any File, write: IndexWrite)] {
+    private func indexWrites(_ index: Int) -> [(file: (any File)?, write: IndexWrite)] {
         guard
             segments.segments[index].hasIndexEntriesToStore || snapshots.isDue && configuration.flushMessages <= 1
         else { return [] }
         let segment = segments.segments[index]
-        let writes = segment.indexWrites(location)
-        var targets: [(file: any File, write: IndexWrite)] = []
-        for (write, open) in zip(writes, [segment.offsetIndexFile, segment.timeIndexFile, nil]) {
-            if let open {
-                targets.append((open, write))
-            } else {
-                targets.append((try location.fileSystem.open(write.path, .readWriteCreate), write))
-            }
-        }
-        segments.segments[index].offsetIndexFile = targets[0].file
-        segments.segments[index].timeIndexFile = targets[1].file
         indexFlush = IndexFlush(
             offsetEntries: segment.offsetIndex.pending.count, timeEntries: segment.timeIndex.pending.count,
             abortedTransactions: segment.abortedTransactions.count)
-        return targets
+        let files = [segment.offsetIndexFile, segment.timeIndexFile, nil]
+        return zip(files, segment.indexWrites(location)).map { (file: $0, write: $1) }
     }
 }
 
@@ -302,6 +192,15 @@ extension Segment {
 
     var hasIndexEntriesToStore: Bool {
         offsetIndex.pending.count >= IndexFlush.threshold || abortedTransactions.count > storedAbortedTransactions
+    }
+
+    /// Keeps the files of a write open, for its sync and for the next write.
+    fileprivate mutating func adopt(_ result: WriteResult) {
+        log = result.segmentFile
+        if let size = result.reservedSize { reservedSize = size }
+        guard !result.indexFiles.isEmpty else { return }
+        offsetIndexFile = result.indexFiles[0]
+        timeIndexFile = result.indexFiles[1]
     }
 
     fileprivate mutating func written(upTo end: Int64, flushed: IndexFlush?) {

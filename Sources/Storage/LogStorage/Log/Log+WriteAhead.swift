@@ -62,7 +62,7 @@ extension Log {
 
     public var bufferedBytes: Int { buffer.byteCount }
 
-    /// Whether the buffer can hold everything that is staged. `reserveSpaceForBuffer` and `bufferStaged` may follow.
+    /// Whether the buffer can hold everything that is staged. `bufferStaged` may follow.
     public func canBufferStaged(now: WallTime) -> Bool {
         guard staged.count == 1, !isWriteInFlight, nextWriteKind == .loggable else { return false }
         // A sync that is about to begin would flush the buffer at once.
@@ -71,20 +71,13 @@ extension Log {
         return buffer.hasSpace(upTo: end, in: staged[0].segment) && segments.active.canBuffer(upTo: end)
     }
 
-    /// Reserves disk space in the segment for the staged batches, which will be acknowledged before they are written.
-    /// One `fallocate` covers all that the segment has allocated, so most calls do no I/O, and need no open file.
-    ///
-    /// - Returns: false if the space cannot be reserved. The batches must not be buffered then.
-    public func reserveSpaceForBuffer() -> Bool { segments.active.reserveSpace(upTo: staged[0].end, in: location) }
-
     /// Completes the next write without touching the file.
     ///
     /// - Parameter batches: its bytes, in the entry that `encodeNextWrite` has made.
     public func bufferStaged(_ batches: Slice, now: WallTime) {
         precondition(batches.count == staged[0].byteCount && !isWriteInFlight, "the entry is that of the next write")
         buffer.add(batches, at: staged[0].position, in: staged[0].segment, offset: writtenOffset)
-        isWriteInFlight = true
-        writeCompleted(now: now, isLogged: true)
+        completeNextWrite(nil, now: now, isLogged: true)
     }
 
     /// The write of the buffer to the file; nil if it is empty or being written. `flushEnded` must follow, also when this
@@ -160,22 +153,12 @@ extension Log {
 }
 
 extension Segment {
-    /// A flush writes only batches: it does not create the file, allocate more of it, or store index entries.
+    /// A flush writes only batches: it does not create the file, allocate more of it, or store index entries. The
+    /// batches are acknowledged before it, so an earlier write must have reserved their space.
     fileprivate func canBuffer(upTo end: Int64) -> Bool {
-        end <= max(allocatedSize, endOfLastBlock) && !hasIndexEntriesToStore && exists
+        end <= max(reservedSize, endOfLastBlock) && !hasIndexEntriesToStore && exists
     }
 
     /// The file has disk space up to this position without any reservation.
     private var endOfLastBlock: Int64 { (writtenSize + Segment.blockSize - 1) / Segment.blockSize * Segment.blockSize }
-
-    fileprivate mutating func reserveSpace(upTo end: Int64, in location: LogLocation) -> Bool {
-        if end <= max(reservedSize, endOfLastBlock) { return true }
-        do {
-            try openFile(location).allocate(at: writtenSize, count: allocatedSize - writtenSize)
-        } catch {
-            return false
-        }
-        reservedSize = allocatedSize
-        return true
-    }
 }

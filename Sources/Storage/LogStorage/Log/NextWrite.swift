@@ -42,8 +42,7 @@ extension Log {
         guard !staged.isEmpty, failure == nil else { return .unavailable }
         if configuration.flushMessages > 1 { return .needsNoSync }
         if staged[0].position == 0 { return .firstInSegment }
-        let hasFirstGap = staged[0].hasGap && !hasGaps
-        if hasFirstGap || syncState.writeAhead.needsDirectSync { return .needsDirectorySync }
+        if nextWriteHasFirstGap || syncState.writeAhead.needsDirectSync { return .needsDirectorySync }
         return .loggable
     }
 }

@@ -251,7 +251,14 @@ struct LogLocation: Sendable {
     /// Creates the file again if it was lost, so that its earlier batches become a damaged range. An error would fail the whole
     /// log directory until the next start.
     func openForWriting(segment offset: Int64) throws(FileError) -> any File {
-        try fileSystem.open(path(offset, .log), PlantedBug.compactionOvertakesRoll.isOn ? .readWrite : .readWriteCreate)
+        let path = path(offset, .log)
+        do {
+            // A mode that may create the file waits for a frozen file system, and shards open buffered segments to read them.
+            return try fileSystem.open(path, .readWrite)
+        } catch {
+            guard error.isMissing, !PlantedBug.compactionOvertakesRoll.isOn else { throw error }
+            return try fileSystem.open(path, .readWriteCreate)
+        }
     }
 
     func open(_ offset: Int64, _ kind: LogFiles.Kind, _ mode: OpenMode) throws(ReadFailure) -> any File {

@@ -63,7 +63,7 @@ public struct PartitionBackup {
         let job: @Sendable () -> Result<BackupBatches, LoadFailure> = {
             Self.load(reads, check: check).map { BackupBatches($0, hasVerifiedTimestamps: isVerified) }
         }
-        resources.runOnPool(job) { result in
+        resources.read(in: hosted.directory, job: job) { result in
             switch result {
             case .success(let batches):
                 completion(.success(batches))

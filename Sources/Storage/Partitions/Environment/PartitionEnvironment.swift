@@ -11,8 +11,11 @@ public struct PartitionEnvironment: Sendable {
     public let incarnationID: UUID
     public let shardCount: Int
     public let fileSystem: any FileSystem
-    /// Threads for jobs that wait for the disk.
+    /// Threads for slow jobs that change no log. Those that do run on the `diskThreads` of their directory.
     public let pool: BlockingPool
+    /// Threads for moves between log directories. Such a job hangs if either directory does, so it must not take a thread
+    /// of the other.
+    let movers: BlockingPool
     public let compaction: CompactionShare
     /// Moves between log directories (`replica.alter.log.dirs.io.max.bytes.per.second`).
     public let movePace = ReplicationPace()
@@ -27,7 +30,8 @@ public struct PartitionEnvironment: Sendable {
 
     public init(
         nodeID: NodeID, incarnationID: UUID, shardCount: Int, fileSystem: any FileSystem, pool: BlockingPool,
-        compactors: BlockingPool, directories: [BrokerDirectory], diskThreads: [DiskThreads], openFileLimit: Int,
+        movers: BlockingPool, compactors: BlockingPool, directories: [BrokerDirectory], diskThreads: [DiskThreads],
+        openFileLimit: Int,
         progress: OpeningProgress
     ) {
         self.nodeID = nodeID
@@ -35,6 +39,7 @@ public struct PartitionEnvironment: Sendable {
         self.shardCount = shardCount
         self.fileSystem = fileSystem
         self.pool = pool
+        self.movers = movers
         compaction = CompactionShare(pool: compactors)
         self.directories = directories
         self.diskThreads = diskThreads

@@ -16,6 +16,7 @@ extension ReplicaRoles {
             // After a pause of the whole process everything is late once.
             let isStuck = isLate && late.contains(directory)
             if isLate { late.insert(directory) } else { late.remove(directory) }
+            if isStuck != resources.disk.isStalled(directory) { setStalled(directory, isStuck) }
             let isUnusable = isStuck || resources.health.isFull(directory) || resources.disk.isFailed(directory)
             if isUnusable != unusable.contains(directory) { setUnusable(directory, isUnusable) }
         }
@@ -23,6 +24,24 @@ extension ReplicaRoles {
             unusable.isEmpty && resources.environment.progress.logs.failed == 0
             ? [] : replicasInSync().filter { $0.hasOthers }
         if !leaving.isEmpty { events?.leave(leaving.map(\.key)) }
+    }
+
+    /// Fails the requests for a directory that hangs, or serves them again.
+    ///
+    /// A connection gets its responses in order, so each of these requests would hold up those for the other directories. If there
+    /// are no others, nothing is gained by an error, and the requests wait.
+    private func setStalled(_ directory: DirectoryIndex, _ isStalled: Bool) {
+        guard resources.environment.directories.count > 1 else { return }
+        resources.disk.setStalled(isStalled, directory: directory)
+        let path = resources.environment.directories[directory.rawValue].path
+        guard isStalled else {
+            return resources.log.info("a log directory responds again", metadata: ["directory": "\(path)"])
+        }
+        resources.log.error(
+            "a log directory does not respond: its partitions take no records", metadata: ["directory": "\(path)"])
+        for hosted in topics.hosted where hosted.directory == directory {
+            hosted.replica.failWaitingProduces(into: &resources.outcomes.acknowledgements)
+        }
     }
 
     private func setUnusable(_ directory: DirectoryIndex, _ isUnusable: Bool) {

@@ -26,15 +26,8 @@ struct LogOpening: Sendable {
     /// It is not `SyncRounds.separateSyncs`, which counts the segments that produce requests wait for.
     private static var separateSyncs: Int { Threshold.partitionsInJob.isSmall ? 1 : 8 }
 
-    static func run(_ openings: [LogOpening], _ environment: PartitionEnvironment, now: WallTime) -> [OpenedLog] {
-        environment.directories.indices.flatMap { index in
-            let own = openings.filter { $0.directory.rawValue == index }
-            return run(own, in: environment.directories[index].directory, environment, now: now)
-        }
-    }
-
     /// Opens the logs of one log directory. Many of them share the syncs.
-    private static func run(
+    static func run(
         _ openings: [LogOpening], in directory: LogDirectory, _ environment: PartitionEnvironment, now: WallTime
     ) -> [OpenedLog] {
         guard openings.count > separateSyncs, let volume = try? environment.fileSystem.volume(of: directory.path) else {

@@ -97,7 +97,7 @@ final class PartitionMover {
         let copy = move.copy
         let limit = resources.configuration.current.quotas.moveBytesPerSecond
         let bytes = limit.map { PartitionMover.chunk($0) } ?? .max
-        resources.runOnPool({ copy.advanced(to: position, atMost: bytes) }) { [weak self] result in
+        runOnPool({ copy.advanced(to: position, atMost: bytes) }) { [weak self] result in
             guard let self else { return }
             switch result {
             case .failure(let error): abandon(move, because: error)
@@ -139,7 +139,7 @@ final class PartitionMover {
     private func verifyCopy(_ move: PartitionMove) {
         guard isUnderWay(move) else { return abandon(move) }
         guard !move.copy.isVerified else { return copyMore(move) }
-        resources.runOnPool({ [begun = move.copy] in
+        runOnPool({ [begun = move.copy] in
             var copy = begun
             copy.verifyNextSegment()
             return copy
@@ -171,7 +171,7 @@ final class PartitionMover {
         let sync = move.source.log.close()
         let copy = move.copy
         resources.disk.retire([move.source]) { [self] in
-            resources.runOnPool({ copy.finished(after: sync) }) { [self] result in
+            runOnPool({ copy.finished(after: sync) }) { [self] result in
                 switch result {
                 case .failure(let error): reopen(move, because: error)
                 case .success(let finished):
@@ -214,7 +214,7 @@ final class PartitionMover {
         let exchange = DirectoryExchange(
             id: move.id, source: source, target: directories[move.target.rawValue].directory,
             copy: move.copy.directory, token: .random(using: &random))
-        resources.runOnPool({ () -> Result<String, FileError> in
+        runOnPool({ () -> Result<String, FileError> in
             do throws(FileError) { return .success(try exchange.perform()) } catch { return .failure(error) }
         }) { [self] result in
             switch result {
@@ -222,8 +222,7 @@ final class PartitionMover {
             case .success(let deleted):
                 release(move, in: move.source.directory)
                 if let partition = roster[move.key] { roster.moved(partition, to: move.target) }
-                resources.runOnPool({ FileError.caught { () throws(FileError) in try source.removeDeleted(deleted) } })
-                { _ in }
+                runOnPool({ FileError.caught { () throws(FileError) in try source.removeDeleted(deleted) } }) { _ in }
                 open(move, in: move.target, cleanly: move.isCopyClean)
             }
         }
@@ -287,7 +286,13 @@ final class PartitionMover {
         }
     }
 
-    private func remove(_ copy: FutureLog) { resources.runOnPool({ try? copy.abandon() }, completion: { _ in }) }
+    private func remove(_ copy: FutureLog) { runOnPool({ try? copy.abandon() }, completion: { _ in }) }
+
+    private func runOnPool<Result: Sendable>(
+        _ job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void
+    ) {
+        resources.loop.run(on: resources.environment.movers, job: job, completion: completion)
+    }
 }
 
 extension FutureLog {

@@ -10,7 +10,29 @@ import MartletRuntime
 
 /// Opens the logs of the partitions that are assigned to this shard: some at a time, on the blocking pool.
 final class PartitionOpener {
-    /// Jobs on the pool at a time.
+    /// The partitions that wait to be opened in one log directory.
+    private struct Queue {
+        var partitions: [PartitionLifecycle] = []
+        /// The index of the next one.
+        var position = 0
+        /// How many jobs are on the directory's pool.
+        var jobs = 0
+
+        /// Takes the partitions of the next job; none if the queue is empty.
+        mutating func takeGroup() -> [PartitionLifecycle] {
+            let sizes = PartitionOpener.jobSizes
+            let size = min(max(partitions.count / PartitionOpener.concurrentJobs, sizes.lowerBound), sizes.upperBound)
+            let group = Array(partitions[position...].prefix(size))
+            position += group.count
+            if position == partitions.count {
+                partitions = []
+                position = 0
+            }
+            return group
+        }
+    }
+
+    /// Jobs on the pool of a directory at a time.
     private static let concurrentJobs = 4
     /// Partitions in a job. Each job syncs the file system once, so a long queue gets larger jobs.
     private static var jobSizes: ClosedRange<Int> { Threshold.partitionsInJob.isSmall ? 2...2 : 32...512 }
@@ -24,10 +46,8 @@ final class PartitionOpener {
     private let roster: PartitionRoster
     /// Called for each partition that has been opened; set by the host.
     var opened: (HostedPartition) -> Void = { _ in }
-    private var queue: [PartitionLifecycle] = []
-    /// The next in the queue.
-    private var position = 0
-    private var jobs = 0
+    /// By log directory, so that one that hangs delays no other.
+    private var queues: [Queue]
     private var isStopped = false
     /// Receives the results of the claims of directory names.
     private lazy var claimResults = resources.loop.makeMailbox(of: ClaimResult.self) { [unowned self] in claimEnded($0)
@@ -37,6 +57,7 @@ final class PartitionOpener {
         self.resources = resources
         self.topics = topics
         self.roster = roster
+        queues = resources.environment.directories.map { _ in Queue() }
     }
 
     /// Adds new partitions of this shard, which are opened as soon as their names are free.
@@ -64,9 +85,13 @@ final class PartitionOpener {
 
     private func chooseDirectory(for name: NameClaim) -> DirectoryIndex {
         guard let preferred = roster.preferredDirectories.removeValue(forKey: name.key), isOpen(preferred),
-            !resources.disk.isFailed(preferred)
-        else { return roster.leastUsed(where: isOpen, avoiding: resources.disk.isFailed) }
+            !isUnusable(preferred)
+        else { return roster.leastUsed(where: isOpen, avoiding: isUnusable) }
         return preferred
+    }
+
+    private func isUnusable(_ directory: DirectoryIndex) -> Bool {
+        resources.disk.isFailed(directory) || resources.disk.isStalled(directory)
     }
 
     /// Whether new partitions may be put into the log directory.
@@ -105,21 +130,19 @@ final class PartitionOpener {
 
     private func enqueue(_ partition: PartitionLifecycle) {
         if partition.state != .queued { partition.enter(.queued) }
-        queue.append(partition)
+        queues[partition.directory.rawValue].partitions.append(partition)
     }
 
     private func openMore() {
-        while jobs < PartitionOpener.concurrentJobs, position < queue.count, !isStopped {
-            let sizes = PartitionOpener.jobSizes
-            let size = min(max(queue.count / PartitionOpener.concurrentJobs, sizes.lowerBound), sizes.upperBound)
-            let end = min(position + size, queue.count)
-            let group = queue[position..<end].filter { $0.state == .queued && !$0.isDeleted }
-            position = end
-            open(group.compactMap(beginOpening))
-        }
-        if position == queue.count {
-            queue = []
-            position = 0
+        for index in queues.indices { openMore(inQueue: index) }
+    }
+
+    private func openMore(inQueue index: Int) {
+        while queues[index].jobs < PartitionOpener.concurrentJobs, !isStopped {
+            let group = queues[index].takeGroup()
+            guard !group.isEmpty else { return }
+            let wanted = group.filter { $0.state == .queued && !$0.isDeleted }
+            open(wanted.compactMap(beginOpening), in: DirectoryIndex(index))
         }
     }
 
@@ -146,18 +169,20 @@ final class PartitionOpener {
             return failed(partition, FileError("release the write-ahead log's entries of", "\(partition.id)", code: 28))
         }
         resources.loop.schedule(after: PartitionOpener.releaseInterval) { [weak self] in
-            self?.queue.append(partition)
+            self?.queues[partition.directory.rawValue].partitions.append(partition)
             self?.openMore()
         }
     }
 
-    private func open(_ openings: [LogOpening]) {
+    private func open(_ openings: [LogOpening], in index: DirectoryIndex) {
         guard !openings.isEmpty else { return }
-        jobs += 1
+        queues[index.rawValue].jobs += 1
         let environment = resources.environment
+        let directory = environment.directories[index.rawValue].directory
         let now = resources.loop.wallTime
-        resources.runOnPool({ LogOpening.run(openings, environment, now: now) }) { [self] logs in
-            jobs -= 1
+        let job = { @Sendable in LogOpening.run(openings, in: directory, environment, now: now) }
+        resources.change(in: index, job: job) { [self] logs in
+            queues[index.rawValue].jobs -= 1
             for log in logs { register(log) }
             openMore()
         }
@@ -169,7 +194,7 @@ final class PartitionOpener {
     func open(_ opening: LogOpening, completion: @escaping () -> Void) {
         let environment = resources.environment
         let now = resources.loop.wallTime
-        resources.runOnPool({ opening.run(environment, now: now) }) { [self] log in
+        resources.change(in: opening.directory, job: { opening.run(environment, now: now) }) { [self] log in
             // The recovery state from the broker's start no longer applies, so a further attempt does not go through
             // the queue.
             register(log) { [weak self] partition in

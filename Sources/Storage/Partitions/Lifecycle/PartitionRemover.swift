@@ -97,7 +97,7 @@ final class PartitionRemover {
         let directory = resources.environment.directories[directoryIndex.rawValue].directory
         // The same partition can be removed again before its first directory is.
         let names = removals.map { (name: $0.partition.name, token: UUID.random(using: &random)) }
-        resources.runOnPool({ directory.putOutOfUse(names) }) { [self] outcomes in
+        resources.change(in: directoryIndex, job: { directory.putOutOfUse(names) }) { [self] outcomes in
             isRenaming.remove(directoryIndex)
             for (removal, outcome) in zip(removals, outcomes) { removeLater(removal, outcome, in: directory) }
             resources.directoryManager(of: directoryIndex).mailbox.post(.release(names.map(\.name)))

@@ -78,7 +78,7 @@ public final class HostedPartition {
         case .needsDisk(let planned):
             let lease = resources.environment.fileLeases.take()
             let job = lease == nil ? planned.withoutOpenFiles() : planned
-            resources.runOnPool({ withExtendedLifetime(lease) { job.run() } }) { [self] result in
+            resources.read(in: directory, job: { withExtendedLifetime(lease) { job.run() } }) { [self] result in
                 let resume = { [self] in runQuery(log.finish(result), completion: completion) }
                 if log.isTruncating { status.postponedQueries.append(resume) } else { resume() }
             }
@@ -138,6 +138,7 @@ public final class HostedPartition {
     func refusal(_ resources: PartitionResources) -> ErrorCode? {
         guard replica.isLeader else { return .notLeaderOrFollower }
         if replica.failure != nil || resources.disk.isFailed(directory) { return .kafkaStorageError }
+        if resources.disk.isStalled(directory) { return .kafkaStorageError }
         return status.isDraining ? .notLeaderOrFollower : nil
     }
 
@@ -210,6 +211,7 @@ extension StorageFailure {
         switch self {
         case .outOfSpace, .fenced: .kafkaStorageError
         case .closed, .deposed: .notLeaderOrFollower
+        case .stalled: .requestTimedOut
         }
     }
 }

@@ -169,12 +169,21 @@ public struct PartitionReader {
             copyingWithin: copyLimit)
         {
         case .ready(.bytes(let read)):
-            guard isCached(read) else { return PendingRead(self, .ready(.bytes(read))) }
+            guard isCached(read) else { return readLater(.ready(.bytes(read)), into: &fetched) }
             add(read, to: &fetched)
         case .ready(let outcome): add(outcome, to: &fetched)
         case .failed(let error): fetched = failed(error)
-        case .needsDisk(let job): return PendingRead(self, .needsDisk(job))
+        case .needsDisk(let job): return readLater(.needsDisk(job), into: &fetched)
         }
+        return nil
+    }
+
+    /// Refuses the read if the disk does not respond, since the other partitions of the fetch would wait for it too.
+    private func readLater(_ query: LogQueryResult<LogReadOutcome>, into fetched: inout FetchedPartition)
+        -> PendingRead?
+    {
+        guard hosted.resources.disk.isStalled(hosted.directory) else { return PendingRead(self, query) }
+        fetched = refused(.kafkaStorageError)
         return nil
     }
 
@@ -211,7 +220,7 @@ public struct PartitionReader {
     private func load(_ read: LogRead, completion: @escaping (FetchedPartition) -> Void) {
         // The segment may be deleted meanwhile, and with it the list of its aborted transactions.
         let committed = options.readsCommitted ? fetched(.bytes(read)) : nil
-        hosted.resources.runOnPool({ FileError.caught(read.load) }) { error in
+        hosted.resources.read(in: hosted.directory, job: { FileError.caught(read.load) }) { error in
             completion(error.map(failed) ?? committed ?? fetched(.bytes(read)))
         }
     }

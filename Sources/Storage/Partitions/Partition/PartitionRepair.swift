@@ -176,7 +176,7 @@ public struct PartitionRepair {
             // The directory may belong to another topic by now.
             guard !hosted.replica.isClosed, !resources.disk.isClosed else { return completion(false) }
             resources.repairTotals.bytes += Int64(batches.count)
-            resources.runOnPool({ Self.store(batches, in: repair) }) { stored in
+            resources.change(in: hosted.directory, job: { Self.store(batches, in: repair) }) { stored in
                 switch stored.progress {
                 case .incomplete: fetch(for: stored.repair, from: source, completion: completion)
                 case .complete: finish(stored.repair, from: source, completion: completion)
@@ -211,7 +211,9 @@ public struct PartitionRepair {
 
     private func finish(_ repair: SegmentRepair, from source: RepairSource, completion: @escaping (Bool) -> Void) {
         apply(.segments(repair)) { isApplied in
-            guard isApplied else { return resources.runOnPool({ repair.abandon() }) { completion(false) } }
+            guard isApplied else {
+                return resources.change(in: hosted.directory, job: { repair.abandon() }) { completion(false) }
+            }
             // The new records may be those of another replica than the leader.
             hosted.status.missedDeletions = .unknown
             reportRepair(of: repair.repairedOffsets, from: source)

@@ -47,15 +47,24 @@ final class PartitionResources {
         let limits = WriteBehindLimits(
             bufferBytes: logs.writeBufferBytes / environment.shardCount, fewestLogs: logs.fewestBufferedPartitions,
             openFiles: max(environment.openFileLimit / environment.shardCount, 16))
-        disk = DiskScheduler(shard: loop, pool: environment.pool, threads: environment.diskThreads, limits: limits)
+        disk = DiskScheduler(shard: loop, threads: environment.diskThreads, limits: limits)
         refusedBatches = RefusedBatches(loop: loop)
         health = DirectoryHealth(count: environment.directories.count)
         members = ClusterMembers(node: environment.nodeID, incarnationID: environment.incarnationID)
     }
 
-    /// Runs `job` on the blocking pool and `completion` here with its result.
-    func runOnPool<Result: Sendable>(_ job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void) {
-        loop.run(on: environment.pool, job: job, completion: completion)
+    /// Runs a job that changes files on a thread of their log directory, and `completion` here with its result.
+    func change<Result: Sendable>(
+        in directory: DirectoryIndex, job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void
+    ) {
+        loop.run(on: environment.diskThreads[directory.rawValue].writers, job: job, completion: completion)
+    }
+
+    /// As `change`, for a job that only reads.
+    func read<Result: Sendable>(
+        in directory: DirectoryIndex, job: @escaping @Sendable () -> Result, completion: @escaping (Result) -> Void
+    ) {
+        loop.run(on: environment.diskThreads[directory.rawValue].readers, job: job, completion: completion)
     }
 
     private static let log = Logger(label: "log")

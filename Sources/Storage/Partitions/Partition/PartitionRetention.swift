@@ -87,7 +87,7 @@ public struct PartitionRetention {
     /// Renames the files of the first deletion, and retries as long as that fails for lack of space.
     private func renameFirst() {
         guard !hosted.replica.isClosed, let deletion = hosted.beginning.deletions.first else { return }
-        resources.runOnPool({ deletion.renamed() }) { error in
+        resources.change(in: hosted.directory, job: { deletion.renamed() }) { error in
             // The files of a closed partition are deleted with its directory.
             if !hosted.replica.isClosed { renamed(deletion, error) }
         }

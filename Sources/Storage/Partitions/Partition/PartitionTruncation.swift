@@ -216,9 +216,12 @@ final class PartitionTruncation {
         _ step: @escaping @Sendable () throws(FileError) -> Value, completion next: @escaping (Value) -> Void
     ) {
         guard isPossible else { return abandon() }
-        resources.runOnPool({ () -> Result<Value, FileError> in
-            do throws(FileError) { return .success(try step()) } catch { return .failure(error) }
-        }) { [self] outcome in
+        resources.change(
+            in: hosted.directory,
+            job: { () -> Result<Value, FileError> in
+                do throws(FileError) { return .success(try step()) } catch { return .failure(error) }
+            }
+        ) { [self] outcome in
             switch outcome {
             case .success(let value): next(value)
             case .failure(let error) where error.isTransient: retry { [self] in run(step, completion: next) }

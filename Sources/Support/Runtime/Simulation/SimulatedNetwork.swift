@@ -233,6 +233,12 @@ final class SimulatedNetwork {
         if let other = end.other { self.end(other) }
     }
 
+    func shutDown(_ descriptor: Int32) {
+        guard let own = end(descriptor) else { return }
+        endOutput(descriptor)
+        end(own)
+    }
+
     func close(_ descriptor: Int32) {
         switch sockets.removeValue(forKey: descriptor) {
         case .listener(let listener):

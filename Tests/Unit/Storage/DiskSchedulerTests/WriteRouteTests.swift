@@ -60,7 +60,7 @@ struct WriteRouteTests {
     @Test func aWriteIsNotLoggedIfItsLogWasRetiredMeanwhile() throws {
         let situation = try Situation()
         try situation.stage(bytes: 100)
-        try situation.log.takeWrite()?.perform()
+        _ = try situation.log.takeWrite()?.perform()
         situation.log.retire()
         #expect(WriteRoute.choose(for: situation.log.nextWrite, under: situation.conditions) == .direct)
     }
@@ -134,8 +134,8 @@ private final class Situation {
 
     func write(isLogged: Bool) throws {
         try stage(bytes: 100)
-        try log.takeWrite()?.perform()
-        log.writeCompleted(now: 0, isLogged: isLogged)
+        let result = try #require(log.takeWrite()).perform()
+        log.writeCompleted(result, now: 0, isLogged: isLogged)
     }
 
     /// Stages a batch of exactly this size, as a follower does.

@@ -223,7 +223,7 @@ struct DiskTroubleTests {
         for epoch in Int32(0)..<3 { try harness.append(Batch(), leaderEpoch: epoch) }
         var batch = Batch().bytes
         _ = batch.withUnsafeMutableBytes { harness.log.append($0, leaderEpoch: 3, now: harness.now) }
-        _ = try #require(try harness.log.takeOwnedWrite())
+        _ = try #require(harness.log.takeOwnedWrite())
         harness.log.deleteRecords(before: 2)
         harness.log.writeFailed(FileError("write", firstLog, code: 28))
         #expect(harness.log.leaderEpoch(at: 1) == nil && harness.log.latestLeaderEpoch == 2)
@@ -241,7 +241,7 @@ struct DiskTroubleTests {
         try harness.append(marker.all.bytes, origin: .coordinator)
         var batch = Batch().bytes
         _ = batch.withUnsafeMutableBytes { harness.log.append($0, leaderEpoch: 0, now: harness.now) }
-        _ = try #require(try harness.log.takeOwnedWrite())
+        _ = try #require(harness.log.takeOwnedWrite())
         harness.log.highWatermarkAdvanced(to: 2)
         harness.log.writeFailed(FileError("write", firstLog, code: 28))
         #expect(harness.log.lastStableOffset(highWatermark: 2) == 2)

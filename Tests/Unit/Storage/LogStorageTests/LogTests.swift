@@ -54,11 +54,11 @@ struct LogTests {
         #expect(harness.log.logEndOffset == 10)
         #expect(harness.log.writtenOffset == 0)
         guard case .empty = harness.read(from: 0) else { Issue.record("read what is not written"); return }
-        let write = try #require(try harness.log.takeWrite())
+        let write = try #require(harness.log.takeWrite())
         #expect(write.pieces.count == 5)
-        #expect(try harness.log.takeWrite() == nil)
-        try write.perform()
-        harness.log.writeCompleted(now: harness.now)
+        #expect(harness.log.takeWrite() == nil)
+        let result = try write.perform()
+        harness.log.writeCompleted(result, now: harness.now)
         #expect(harness.log.writtenOffset == 10)
         #expect(harness.log.syncedOffset == 0)
         #expect(try harness.offsets().count == 5)
@@ -181,15 +181,15 @@ struct LogTests {
     @Test func waitingBatchesMayBeKeptPastTheirTick() throws {
         var batch = Batch(count: 2, fill: 1).bytes
         _ = batch.withUnsafeMutableBytes { harness.log.append($0, leaderEpoch: 0, now: harness.now) }
-        let write = try #require(try harness.log.takeOwnedWrite())
+        let write = try #require(harness.log.takeOwnedWrite())
         for index in batch.indices { batch[index] = 0xFF }
         var second = Batch(count: 3, fill: 2).bytes
         _ = second.withUnsafeMutableBytes { harness.log.append($0, leaderEpoch: 0, now: harness.now) }
         harness.log.keepStaged()
         for index in second.indices { second[index] = 0xFF }
         #expect(!harness.log.hasStagedWrites)
-        try write.perform()
-        harness.log.writeCompleted(now: harness.now)
+        let result = try write.perform()
+        harness.log.writeCompleted(result, now: harness.now)
         #expect(harness.log.writtenOffset == 2)
         #expect(harness.log.hasStagedWrites)
         #expect(harness.log.writeStaged(now: harness.now) == nil)

@@ -38,7 +38,6 @@ private final class LoggedHarness {
         return try bytes.withUnsafeMutableBytes { bytes in
             _ = log.append(bytes, leaderEpoch: leaderEpoch, now: harness.now)
             try #require(log.canBufferStaged(now: harness.now))
-            try #require(log.reserveSpaceForBuffer())
             var entry = ByteWriter()
             let offsets = log.encodeNextWrite(as: LoggedHarness.id, into: &entry)
             let encoded = entry.finish()

@@ -32,14 +32,14 @@ import Testing
     }
 
     private func complete(_ write: OwnedLogWrite?) throws {
-        try #require(write).perform()
-        log.writeCompleted(now: harness.now)
+        let result = try #require(write).perform()
+        log.writeCompleted(result, now: harness.now)
     }
 
     @Test func aSegmentIsNotCompactedWhileItsRollMayBeReverted() throws {
         for value in ["1", "2"] { try harness.append([Keyed("a", value)]) }
         stageRoll()
-        _ = try log.takeOwnedWrite()
+        _ = log.takeOwnedWrite()
         #expect(harness.need.dirtyBytes == 0)
         #expect(try harness.compact() == nil)
         log.writeFailed(full)
@@ -60,7 +60,7 @@ import Testing
         stageRoll()
         try complete(log.takeOwnedWrite())
         #expect(try harness.content(firstTimeIndex).isEmpty)
-        _ = try log.takeOwnedWrite()
+        _ = log.takeOwnedWrite()
         #expect(log.writeFailed(full).revertedTo == 2)
         try harness.append([Keyed("b", "1")])
         try harness.reopen()
@@ -71,7 +71,7 @@ import Testing
     @Test func aLogIsRetiredWhileAFailingWriteHasARollBehindIt() throws {
         for _ in 0..<5 { try harness.append([Keyed("a", String(repeating: "x", count: 400))]) }
         stage(keyedBatch([Keyed("b", "1")], KeyedOptions()))
-        _ = try log.takeOwnedWrite()
+        _ = log.takeOwnedWrite()
         stageRoll()
         log.retire()
         #expect(log.writeFailed(full).revertedTo == 5)
@@ -85,7 +85,7 @@ import Testing
         try harness.roll()
         let end = log.logEndOffset
         stageRoll()
-        let write = try log.takeOwnedWrite()
+        let write = log.takeOwnedWrite()
         let deletion = try #require(log.enforceRetention(now: harness.now, highWatermark: end))
         #expect(deletion.segments.map(\.nextOffset) == [end - 1])
         try deletion.rename()

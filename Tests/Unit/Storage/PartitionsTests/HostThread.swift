@@ -29,15 +29,15 @@ final class HostThread {
         let place = try BrokerDirectory(directory, disk)
         let pool = try BlockingPool(name: "pool")
         let diskThreads = try DiskThreads(
-            index: 0, directory: directory, volume: disk.volume(of: path), writeAheadBytes: 1 << 20, pool: pool)
-        let directoryManager = try LogDirectoryManager(0, of: place, disk, pool: pool)
+            index: 0, directory: directory, volume: disk.volume(of: path), writeAheadBytes: 1 << 20)
+        let directoryManager = try LogDirectoryManager(0, of: place, disk, pool: diskThreads.writers)
         directoryManager.hold([:])
         var input = ConfigurationInput()
         input.arguments = [.init(key: "log.dirs", value: path), .init(key: "node.id", value: "1")]
         let configuration = try BrokerConfiguration(input)
         let environment = PartitionEnvironment(
             nodeID: 1, incarnationID: UUID(high: 4, low: 4), shardCount: 1, fileSystem: disk, pool: pool,
-            compactors: try BlockingPool(name: "compactor"),
+            movers: pool, compactors: try BlockingPool(name: "compactor"),
             directories: [place], diskThreads: [diskThreads], openFileLimit: 100, progress: OpeningProgress())
         let change = try ClusterDelta(base: .empty, snapshot: HostThread.metadata(replicas: [2, 1]))
         (handle, mailbox) = try EventLoop.start(
