@@ -14,12 +14,12 @@
 /// | | Brokers compare their replicas, and verify one before a reassignment removes others without a full copy. |
 /// | | The result of an election that has compared logs, in version 2 of a partition's record. |
 /// | | The lowest leader epoch of a single broker's start, in version 1 of `LeaderEpochRiseRecord`. |
-/// | | The topic's id in each line of a log directory's checkpoints.
 /// | | A duplicate of each object of the bucket that has no records. |
 /// | | That `remote.log.delete.on.disable` has been applied, in version 3 of a manifest. |
 /// | | The requests JointFreeze and ResolveTransactions. |
 /// | | That a recovery in a running cluster skips damage, in a flag of its pointer. |
 /// | 3 | The demotion of a broker (`DemotionRecord`). |
+/// | | The topic's id in each line of a log directory's checkpoints. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -41,7 +41,7 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     public var repeatsNewestEntry: Bool { self >= .two }
 
     /// Whether the lines of a log directory's checkpoints end with their topic's id.
-    public var hasTopicIDsInCheckpoints: Bool { self >= .two }
+    public var hasTopicIDsInCheckpoints: Bool { self >= .three }
 
     /// Whether every broker has a scrubber, so that others may wait for it.
     public var hasScrubbers: Bool { self >= .two }
