@@ -1,5 +1,6 @@
 """Takes figures in turns, and prints their medians and ranges."""
 
+import math
 import os
 import statistics
 import time
@@ -19,6 +20,19 @@ def in_turn(sides, round_number):
 def ratios_of(values, bases):
     """The ratio within each round."""
     return [value / base for value, base in zip(values, bases)]
+
+
+def ratio_of_pairs(values, bases):
+    """The ratio of the sums, and half the width of its 95 % confidence interval.
+
+    Each value was measured beside its base, so a drift of the machine cancels out. The interval is the normal
+    approximation for a ratio estimator (Cochran, "Sampling Techniques", chapter 6). It is too narrow with fewer than
+    about 30 pairs.
+    """
+    ratio = sum(values) / sum(bases)
+    residuals = [value - ratio * base for value, base in zip(values, bases)]
+    standard_error = statistics.stdev(residuals) / math.sqrt(len(bases)) / statistics.mean(bases)
+    return ratio, statistics.NormalDist().inv_cdf(0.975) * standard_error
 
 
 def summary(values, digits=None):
