@@ -19,6 +19,7 @@ extension ReassignmentPlan {
         }
         obstacles = balancer.obstacles
         obstacles += balancer.brokersInMaintenance.map { "broker \($0) is in maintenance, so it is left as it is" }
+        obstacles += before.brokers.compactMap(\.demotionNotice)
         for move in balancer.moves {
             let partition = TopicPartition(topic: move.topic, partition: move.partition)
             // Somebody else may have moved the partition between the two requests.
@@ -36,7 +37,7 @@ extension ReassignmentPlan {
 
     /// Gives all replicas of a broker to others: to racks that have none of the partition, and to brokers with few partitions.
     ///
-    /// - Parameter inMaintenance: the brokers that get no replicas.
+    /// - Parameter inMaintenance: the brokers that get no replicas, as demoted ones do.
     /// - Throws: if there is no such broker, or no other one can take one of its replicas.
     package mutating func drain(_ broker: Int32, inMaintenance: [Int32] = []) throws(Impossible) {
         guard before.brokers.contains(where: { $0.id == broker }) else {
@@ -45,7 +46,12 @@ extension ReassignmentPlan {
         let plan = BalancePlanner.drain(NodeID(broker), in: ClusterLoad(before, inMaintenance: inMaintenance))
         if case .noSubstitute(_, let stuck) = plan.obstacles.first {
             let verb = stuck == 1 ? "has" : "have"
-            let exception = inMaintenance.contains { $0 != broker } ? " that is not in maintenance" : ""
+            var exceptions: [String] = []
+            if inMaintenance.contains(where: { $0 != broker }) { exceptions.append("in maintenance") }
+            if before.brokers.contains(where: { $0.id != broker && $0.demotion != nil }) {
+                exceptions.append("demoted")
+            }
+            let exception = exceptions.isEmpty ? "" : " that is not \(exceptions.joined(separator: " or "))"
             throw Impossible(
                 reason:
                     "\(counted(stuck, "partition")) of broker \(broker) \(verb) a replica on every other broker\(exception)",
@@ -68,7 +74,7 @@ extension ClusterLoad {
         let brokers = layout.brokers.map { registered in
             var broker = Broker(
                 id: NodeID(registered.id), rack: registered.rack, state: registered.isFenced ? .down : .running)
-            broker.isInMaintenance = inMaintenance.contains(registered.id)
+            broker.isInMaintenance = inMaintenance.contains(registered.id) || registered.demotion != nil
             return broker
         }
         let partitions = layout.partitions.map { id, state in

@@ -204,7 +204,13 @@ package final class ControlThread {
                 let report = ClusterReport(
                     nodeID: context.nodeID, image: image, hasStoreFailed: proposals.hasFailed,
                     minimumInSyncReplicas: minimumInSyncReplicas, events: replicaEvents)
-                return MetricsSection(report.write)
+                let demotions = DemotionReport(
+                    nodeID: context.nodeID, image: image,
+                    health: context.status.health.report(of: context.nodeID, at: .current()))
+                return MetricsSection { writer in
+                    report.write(to: &writer)
+                    demotions.write(to: &writer)
+                }
             }, completion: reply)
     }
 

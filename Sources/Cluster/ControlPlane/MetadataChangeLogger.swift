@@ -4,7 +4,7 @@ import MartletConfiguration
 import MartletLogging
 import MartletMetadata
 
-/// Logs what each change of the metadata did to topics, settings and quotas, demotions, and elections that may lose records.
+/// Logs what each change of the metadata did to topics, settings, quotas and in-sync replicas, demotions, and elections that may lose records.
 struct MetadataChangeLogger {
     /// How many bytes of a name or value are logged. Clients may send values as long as a request.
     private static let textLimit = 256
@@ -19,6 +19,7 @@ struct MetadataChangeLogger {
         logElections(delta, at: now)
         logDemotions(delta)
         guard log.logger.isEnabled(.info) else { return }
+        logInSyncReplicas(delta, at: now)
         for (id, name) in delta.removedTopics.sorted(by: { $0.value < $1.value }) {
             log.info(
                 "deleted topic", at: now,
@@ -57,6 +58,35 @@ struct MetadataChangeLogger {
             }
             log.logger.warning("a broker is demoted: others take over its partitions", metadata: metadata)
         }
+    }
+
+    /// One line for all partitions, with the number of those that each broker has left and joined.
+    private mutating func logInSyncReplicas(_ delta: ClusterDelta, at now: MonotonicTime) {
+        var left: [NodeID: Int] = [:]
+        var joined: [NodeID: Int] = [:]
+        for id in delta.changedTopics {
+            guard let old = delta.base.topics[id], let new = delta.image.topics[id] else { continue }
+            for (before, after) in zip(old.partitions, new.partitions) {
+                for broker in before.inSyncReplicas where !after.inSyncReplicas.contains(broker) {
+                    left[broker, default: 0] += 1
+                }
+                for broker in after.inSyncReplicas where !before.inSyncReplicas.contains(broker) {
+                    joined[broker, default: 0] += 1
+                }
+            }
+        }
+        guard !left.isEmpty || !joined.isEmpty else { return }
+        var metadata: LogMetadata = [:]
+        if !left.isEmpty { metadata["left"] = "\(MetadataChangeLogger.text(partitionCounts: left))" }
+        if !joined.isEmpty { metadata["joined"] = "\(MetadataChangeLogger.text(partitionCounts: joined))" }
+        log.info("changed in-sync replicas", at: now, metadata: metadata)
+    }
+
+    /// `broker 2 in 1 partition, broker 3 in 12 partitions`.
+    private static func text(partitionCounts: [NodeID: Int]) -> String {
+        partitionCounts.sorted { $0.key < $1.key }.map { broker, count in
+            "broker \(broker) in \(count) \(count == 1 ? "partition" : "partitions")"
+        }.joined(separator: ", ")
     }
 
     private mutating func logElections(_ delta: ClusterDelta, at now: MonotonicTime) {

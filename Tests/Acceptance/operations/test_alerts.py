@@ -34,6 +34,12 @@ DIRECTORY = 'logDirectory="/data"'
 SIZE, USABLE = (f"martlet_log_directory_{kind}_bytes{{{DIRECTORY}}}" for kind in ("size", "usable"))
 CORRUPT = f"martlet_log_corrupt_partitions{{{DIRECTORY}}}"
 UNCLEANABLE = f"kafka_log_logcleanermanager_uncleanable_partitions_count{{{DIRECTORY}}}"
+DEMOTED = 'martlet_broker_demoted{instance="a",broker="3",symptom="unresponsive"}'
+MEASUREMENT = 'martlet_broker_demotion_measurement_seconds{instance="a",broker="3",symptom="unresponsive"}'
+SYMPTOM = 'martlet_broker_symptom_seconds{instance="a",broker="3",symptom="unresponsive"}'
+SICK = {"broker": "3", "symptom": "unresponsive"}
+# The stories of alerts that show their value use this one.
+VALUE = "0.8"
 
 # Alert; series in promtool's notation, where 5+10x60 are 61 values from 5 on; the minute; the labels it fires with, or
 # None.
@@ -160,6 +166,17 @@ STORIES = {
         12,
         {},
     ),
+    "a broker is demoted": ("BrokerDemoted", {MEASUREMENT: f"_x5 {VALUE}x5"}, 8, SICK),
+    "an operator demotes a broker": ("BrokerDemoted", {MEASUREMENT: "0x10", DEMOTED: "1x10"}, 8, None),
+    "a symptom comes and goes without a demotion": ("BrokerSick", {SYMPTOM: f"{VALUE} _ " * 6}, 10, SICK),
+    "a symptom is seen once": ("BrokerSick", {SYMPTOM: f"_x4 {VALUE} stale"}, 10, None),
+    "a demoted broker keeps its symptom": ("BrokerSick", {SYMPTOM: f"{VALUE}x10", DEMOTED: "1x10"}, 10, None),
+    "a demoted broker is cut off from the others": (
+        "BrokerSick",
+        {SYMPTOM: f"{VALUE}x10", 'martlet_self_demoted{instance="a"}': "1x10"},
+        10,
+        None,
+    ),
     "etcd is down": (
         "EtcdUnavailable",
         {'martlet_etcd_problem{problem="unavailable"}': "0x5 1x5"},
@@ -218,7 +235,9 @@ def test_an_alert_fires_when_it_should(story, tmp_path):
     assert f"- alert: {alert}\n" in rules
     _, _, rule = rules.partition(f"- alert: {alert}\n")
     severity = rule.partition("severity: ")[2].partition("}")[0]
-    summary = rule.partition("summary: '")[2].partition("'}")[0]
+    summary = rule.partition("summary: '")[2].partition("'}")[0].replace("{{ $value }}", VALUE)
+    for name, value in (labels or {}).items():
+        summary = summary.replace(f"{{{{ $labels.{name} }}}}", value)
     expected = (
         []
         if labels is None

@@ -6,10 +6,12 @@ import MartletKafkaProtocol
 /// A broker that has registered with its cluster.
 public struct RegisteredBroker: Sendable, Equatable {
     public let id: Int32
-    public let endpoint: BrokerAddress
+    public package(set) var endpoint: BrokerAddress
     public let rack: String?
     /// Whether the cluster takes the broker for dead. It leads nothing then.
     public let isFenced: Bool
+    /// nil also if the user may not describe the cluster.
+    package var demotion: BrokerDemotion?
 
     public init(id: Int32, endpoint: BrokerAddress, rack: String?, isFenced: Bool) {
         self.id = id
@@ -22,8 +24,7 @@ public struct RegisteredBroker: Sendable, Equatable {
 extension ClusterAdmin {
     /// Describes the brokers of the cluster, ordered by id. Brokers before Kafka 4.0 leave out those that are fenced.
     public func describeBrokers(completion: @escaping (Result<[RegisteredBroker], ClientError>) -> Void) {
-        var request = DescribeClusterRequest()
-        request.includeFencedBrokers = true
+        let request = DescribeClusterRequest(includeFencedBrokers: true, asksForDemotions: true)
         client.send(
             request, adapt: { (request, version) in if version < 2 { request.includeFencedBrokers = false } },
             refusal: { $0.errorCode }
@@ -56,5 +57,6 @@ extension RegisteredBroker {
         self.init(
             id: row.brokerId, endpoint: BrokerAddress(host: row.host, port: port), rack: row.rack,
             isFenced: row.isFenced)
+        demotion = row.demotion.map(BrokerDemotion.init)
     }
 }

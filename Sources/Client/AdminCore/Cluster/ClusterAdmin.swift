@@ -62,22 +62,28 @@ public enum EtcdProblem: String, Sendable, CaseIterable {
     case tlsRefused = "etcd:tls_refused"
 }
 
+/// What a broker of Martlet says of its own health. Kafka's brokers say nothing.
+package struct DescribedHealth {
+    package let etcdProblems: [EtcdProblem]
+    /// The times of its shards and disks, and the symptoms that it sees in other brokers.
+    package let report: DescribeQuorumResponse.BrokerHealth?
+
+    fileprivate init(_ response: DescribeQuorumResponse) {
+        let words = (response.errorMessage ?? "").split(separator: " ")
+        etcdProblems = words.compactMap { EtcdProblem(rawValue: String($0)) }
+        report = response.health
+    }
+}
+
 /// Describes the brokers, their features and their log directories.
 public struct ClusterAdmin {
     package let client: Client
 
-    /// Asks a broker for its problems with etcd. Kafka's brokers have none.
-    public func etcdProblems(of broker: Int32, completion: @escaping (Result<[EtcdProblem], ClientError>) -> Void) {
-        client.send(
-            DescribeQuorumRequest.ofMetadata, to: .node(broker),
-            completion: { result in
-                completion(
-                    result.map { response in
-                        (response.errorMessage ?? "").split(separator: " ").compactMap {
-                            EtcdProblem(rawValue: String($0))
-                        }
-                    })
-            })
+    /// Asks a broker for its problems with etcd and for its measurements.
+    package func health(of broker: Int32, completion: @escaping AdminCompletion<DescribedHealth>) {
+        var request = DescribeQuorumRequest.ofMetadata
+        request.asksForHealth = true
+        client.send(request, to: .node(broker), completion: { completion($0.map(DescribedHealth.init)) })
     }
 
     /// Requests the time on the controller's clock, at some moment between request and response; nil from brokers that do

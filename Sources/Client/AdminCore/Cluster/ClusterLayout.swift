@@ -43,10 +43,10 @@ package struct ClusterLayout {
 extension ClusterLayout {
     /// Partitions that another replica leads although the preferred one could.
     var partitionsWithOtherLeader: [TopicPartition] {
-        let active = Set(active.map(\.id))
+        let able = Set(active.filter { $0.demotion == nil }.map(\.id))
         return partitions.filter { _, state in
             guard let preferred = state.replicas.first, preferred != state.leader else { return false }
-            return state.inSync.contains(preferred) && active.contains(preferred)
+            return state.inSync.contains(preferred) && able.contains(preferred)
         }.keys.sorted()
     }
 
@@ -59,7 +59,8 @@ extension ClusterLayout {
     package var shortcomings: [String] {
         let dead = Set(brokers.filter(\.isFenced).map(\.id))
         return dead.union(loads.filter { $0.value.behind > 0 }.keys).sorted().map { id in
-            dead.contains(id) ? "broker \(id) is dead" : "broker \(id) has replicas that are not in sync"
+            if dead.contains(id) { return "broker \(id) is dead" }
+            return brokers.first { $0.id == id }?.demotionNotice ?? "broker \(id) has replicas that are not in sync"
         }
     }
 }
@@ -176,6 +177,7 @@ extension BrokerSummary: JSONRepresentable {
             "id": .integer(broker.id), "host": .string(broker.endpoint.host), "port": .integer(broker.endpoint.port),
             "rack": .nullable(broker.rack), "fenced": .bool(broker.isFenced), "leads": .integer(load.leaders),
             "partitions": .integer(partitionCount), "size": .integer(load.size), "behind": .integer(load.behind),
+            "demotion": broker.demotion?.json ?? .null,
         ])
     }
 }

@@ -8,8 +8,8 @@ package final class Reassignment {
     package enum Event {
         /// A step has failed for a partition, a topic or a broker. The others go on.
         case failed(ClientError)
-        /// What keeps partitions from arriving at present; both may be empty.
-        case waiting(deadBrokers: [Int32], leaderless: [TopicPartition])
+        /// What keeps partitions from arriving at present; all may be empty.
+        case waiting(deadBrokers: [Int32], demotedBrokers: [RegisteredBroker], leaderless: [TopicPartition])
         /// A broker copies for another throttled move too, so the lower rate applies to both.
         case throttleShared
         case progress(moved: Int, total: Int, copiedBytes: Int64, totalBytes: Int64)
@@ -162,7 +162,7 @@ package final class Reassignment {
             switch result {
             case .failure(let error) where !error.isRetriable: self.completion(.failure(error))
             case .success(let moving) where self.followed.keys.allSatisfy({ moving[$0] == nil }):
-                self.unlimit { self.elect() }
+                self.unlimit { self.describeDemotedBrokers { self.elect(except: Set($0.map(\.id))) } }
             case .success(let moving):
                 self.checkThrottle(moving) { self.reportObstacles(moving) { self.reportProgress(moving) } }
             case .failure: self.pollAgain()
@@ -178,8 +178,24 @@ package final class Reassignment {
             guard case .success(let cluster) = result else { return completion() }
             let dead = Set(waiting.values.joined()).filter { cluster.brokers[$0] == nil }
             let offline = waiting.keys.filter { cluster.partition($0)?.leader == nil }
-            self.report(.waiting(deadBrokers: dead.sorted(), leaderless: offline.sorted()))
-            completion()
+            let behind = Set(
+                waiting.keys.flatMap { partition -> [Int32] in
+                    let inSync = cluster.partition(partition)?.inSyncReplicas ?? []
+                    return (moving[partition]?.awaited ?? []).filter { !inSync.contains($0) }
+                })
+            self.describeDemotedBrokers { demoted in
+                let awaited = demoted.filter { behind.contains($0.id) && !dead.contains($0.id) }
+                self.report(.waiting(deadBrokers: dead.sorted(), demotedBrokers: awaited, leaderless: offline.sorted()))
+                completion()
+            }
+        }
+    }
+
+    /// - Parameter completion: gets none if the request fails.
+    private func describeDemotedBrokers(completion: @escaping ([RegisteredBroker]) -> Void) {
+        client.admin.cluster.describeBrokers { result in
+            let brokers = (try? result.get()) ?? []
+            completion(brokers.filter { $0.demotion != nil })
         }
     }
 
@@ -202,12 +218,16 @@ package final class Reassignment {
 
     // MARK: The end
 
-    /// Lets the preferred replicas lead.
-    private func elect() {
+    /// Lets the preferred replicas lead, except those on demoted brokers, whose election would fail.
+    private func elect(except demoted: Set<Int32>) {
         let partitions = Set(followed.keys).union(elections)
         guard !partitions.isEmpty else { return completion(.success(.refused)) }
+        let electable = partitions.filter { partition in
+            guard let preferred = plan.after.partitions[partition]?.replicas.first else { return true }
+            return !demoted.contains(preferred)
+        }
         client.admin.reassignments.electPreferredLeaders(
-            of: partitions.sorted(),
+            of: electable.sorted(),
             completion: orFail(completion) { outcomes in
                 for (_, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
                     if case .failure(let error) = outcome { self.fail(error) }
@@ -230,4 +250,9 @@ package final class Reassignment {
         }
         client.describeCluster(topics: Set(followed.keys.map(\.topic)).sorted(), completion: found)
     }
+}
+
+extension OngoingReassignment {
+    /// The replicas that have to be in sync before the move ends. That is all of `target` if the move leaves fewer replicas.
+    fileprivate var awaited: [Int32] { adding.count < removing.count ? target : adding }
 }

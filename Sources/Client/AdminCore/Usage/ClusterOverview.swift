@@ -47,7 +47,7 @@ extension ClusterOverview: JSONRepresentable {
         let state = broker.isFenced ? "fenced" : usage == nil ? "unreachable" : "running"
         return JSON(members: [
             "id": .integer(broker.id), "host": .string(broker.endpoint.host), "port": .integer(broker.endpoint.port),
-            "rack": .nullable(broker.rack), "state": .string(state),
+            "rack": .nullable(broker.rack), "state": .string(state), "demotion": broker.demotion?.json ?? .null,
             "leads": .nullable(usage?.topics.sum(\.leaderCount)),
             "replicas": .nullable(usage?.topics.sum(\.replicaCount)),
             "size": .nullable(usage?.topics.sum(\.replicaBytes)), "disks": .array(disks ?? []),

@@ -1,14 +1,15 @@
 import MartletAdminCore
 import MartletBytes
-import MartletConfiguration
 import MartletKafkaClientCore
 import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletRuntime
 
-/// Collects the facts about a cluster for a diagnosis, with one request after another. Facts whose request fails stay
-/// unknown.
+/// Collects the facts about a cluster for a diagnosis. Facts whose request fails stay unknown.
+///
+/// The requests about the whole cluster follow one another. All brokers are examined meanwhile, so that the waits for a silent
+/// one do not add up.
 package final class ClusterExamination {
     private typealias QueueProgress = (group: String, shares: [TopicPartition: ShareProgress])
 
@@ -19,8 +20,8 @@ package final class ClusterExamination {
     private let configuration: ClientConfiguration
     package private(set) var facts: ClusterFacts
     private var completion: () -> Void = {}
-    /// One client for each broker. It connects only to the address that the cluster advertises for that broker.
-    private var clients: [Client] = []
+    /// How many brokers are still being examined, plus one while the requests about the whole cluster go on.
+    private var unfinishedParts = 1
 
     /// - Parameter configuration: for the clients of single brokers.
     package init(client: Client, configuration: ClientConfiguration) {
@@ -38,7 +39,7 @@ package final class ClusterExamination {
             switch result {
             case .failure(let error):
                 self.facts.failure = error
-                self.end()
+                self.endPart()
             case .success(let cluster):
                 self.facts.id = cluster.clusterId
                 self.facts.nodes = cluster.brokers.values.sorted { $0.nodeId < $1.nodeId }.map {
@@ -46,16 +47,19 @@ package final class ClusterExamination {
                     node.replicaCount = cluster.replicaCount(of: node.id)
                     return node
                 }
-                self.queryFenced(cluster)
+                self.queryBrokers(cluster)
             }
         }
     }
 
-    private func queryFenced(_ cluster: ClusterMetadata) {
+    private func queryBrokers(_ cluster: ClusterMetadata) {
         client.admin.cluster.describeBrokers { result in
-            if case .success(let brokers) = result { self.facts.fenced = brokers.filter(\.isFenced) }
+            let brokers = (try? result.get()) ?? []
+            self.facts.fenced = brokers.filter(\.isFenced)
+            self.facts.demoted = brokers.compactMap { ClusterFacts.DemotedBroker($0, in: cluster) }
             self.facts.fencedWithoutReplicas = Set(
                 self.facts.fenced.map(\.id).filter { cluster.replicaCount(of: $0) == 0 })
+            self.examineNodes(of: cluster)
             self.client.admin.acls.describe { result in
                 self.facts.acls = (try? result.get()) ?? []
                 self.queryMoves(cluster)
@@ -63,9 +67,22 @@ package final class ClusterExamination {
         }
     }
 
-    private func end() {
-        for client in clients { client.close() }
-        completion()
+    private func examineNodes(of cluster: ClusterMetadata) {
+        unfinishedParts += facts.nodes.count
+        for (index, node) in facts.nodes.enumerated() {
+            let examination = NodeExamination(node, clusterID: facts.id, loop: loop, configuration: configuration)
+            examination.start(isSick: facts.isDemotedAutomatically(node.id)) { examined in
+                self.facts.nodes[index] = examined
+                self.facts.nodes[index].directories = examined.directories.map { $0.visiblePart(in: cluster) }
+                if examined.settings.values.contains("observe") { self.facts.observesAcls = true }
+                self.endPart()
+            }
+        }
+    }
+
+    private func endPart() {
+        unfinishedParts -= 1
+        if unfinishedParts == 0 { completion() }
     }
 
     private func queryMoves(_ cluster: ClusterMetadata) {
@@ -77,7 +94,8 @@ package final class ClusterExamination {
     private func queryMinimums(_ cluster: ClusterMetadata, moving: [TopicPartition: OngoingReassignment]) {
         let replicated = cluster.topics.values.filter { $0.partitions.contains { $0.replicas.count > 1 } }
         client.admin.topics.minimumInSyncReplicas(of: replicated.map(\.name).sorted()) { minimums in
-            self.facts.partitions = ClusterFacts.Partitions(cluster, minimums: minimums, moving: moving)
+            self.facts.partitions = ClusterFacts.Partitions(
+                cluster, minimums: minimums, moving: moving, demoted: Set(self.facts.demoted.map(\.id)))
             self.client.admin.topics.awaitedBrokers(of: cluster.offlineTopics) { awaited in
                 self.facts.partitions.awaited = awaited
                 self.queryElections()
@@ -153,95 +171,18 @@ package final class ClusterExamination {
                 self.facts.skew = ClusterFacts.Skew(
                     controller: response.controller, ahead: response.time - (sentTime + half), uncertainty: half + 2)
             }
-            self.queryNode(0)
+            self.endPart()
         }
     }
+}
 
-    private func queryNode(_ index: Int) {
-        guard index < facts.nodes.count else { return end() }
-        var configuration = configuration
-        configuration.bootstrapServers = [facts.nodes[index].endpoint]
-        let client = Client(loop: loop, configuration: configuration, seed: .random(in: 0 ... .max))
-        clients.append(client)
-        // This request reaches whatever broker responds at the address, because the client knows no other address yet.
-        client.admin.cluster.describeFeatures { result in
-            switch result {
-            case .failure(let error):
-                self.facts.nodes[index].failure = error
-                self.queryNode(index + 1)
-            case .success(let features):
-                self.facts.nodes[index].features = features
-                self.queryIdentity(index, client)
-            }
-        }
-    }
-
-    private func queryIdentity(_ index: Int, _ client: Client) {
-        client.describeCluster(topics: []) { result in
-            if case .success(let cluster) = result { self.facts.nodes[index].clusterId = cluster.clusterId }
-            guard self.facts.nodes[index].clusterId == self.facts.id else { return self.queryNode(index + 1) }
-            self.querySettings(index, client)
-        }
-    }
-
-    /// Requests the settings of the expected broker. Any other broker refuses to describe them, so this shows whether
-    /// the address leads to the right one.
-    private func querySettings(_ index: Int, _ client: Client) {
-        let id = facts.nodes[index].id
-        let retentionNames = TopicKey.retentionKeys.flatMap(\.brokerKeys).map(\.name)
-        let names = ["node.id", BrokerKeys.authorizerMode] + retentionNames
-        client.admin.settings.describe(of: [.broker(id)], names: names) { results in
-            switch results.first {
-            case .success(let settings)?:
-                self.facts.nodes[index].isItself = true
-                for setting in settings { self.facts.nodes[index].settings[setting.name] = setting.value }
-                if settings.contains(where: { $0.value == "observe" }) { self.facts.observesAcls = true }
-            case .failure(let error)? where error.code == .broker(.invalidRequest):
-                self.facts.nodes[index].isItself = false
-            case .failure?, nil: break
-            }
-            client.admin.cluster.describeLogDirectories(of: id) { result in
-                switch result {
-                case .success(let directories): self.facts.nodes[index].directories = directories.map(self.visiblePart)
-                case .failure(let error): self.facts.nodes[index].directoryFailure = error
-                }
-                self.queryEtcd(index, client)
-            }
-        }
-    }
-
+extension DescribedLogDirectory {
     /// A broker names the damaged partitions of all topics, also of those that the user may not describe.
-    private func visiblePart(of directory: DescribedLogDirectory) -> DescribedLogDirectory {
-        var directory = directory
-        directory.corruptOffsets.removeAll { client.metadata.topics[$0.partition.topic] == nil }
-        directory.uncleanable.removeAll { client.metadata.topics[$0.topic] == nil }
+    fileprivate func visiblePart(in cluster: ClusterMetadata) -> DescribedLogDirectory {
+        var directory = self
+        directory.corruptOffsets.removeAll { cluster.topics[$0.partition.topic] == nil }
+        directory.uncleanable.removeAll { cluster.topics[$0.topic] == nil }
         return directory
-    }
-
-    private func queryEtcd(_ index: Int, _ client: Client) {
-        client.admin.cluster.etcdProblems(of: facts.nodes[index].id) { result in
-            if case .success(let problems) = result { self.facts.nodes[index].etcdProblems = problems }
-            self.queryScrubber(index, client)
-        }
-    }
-
-    private func queryScrubber(_ index: Int, _ client: Client) {
-        ScrubberAdmin(client: client).send(ManageScrubberRequest(), to: [facts.nodes[index].id]) { results in
-            self.facts.nodes[index].scrubber = try? results.first?.get()
-            self.queryRefusedWrites(index, client)
-        }
-    }
-
-    private func queryRefusedWrites(_ index: Int, _ client: Client) {
-        client.admin.usage.refusedWrites(of: facts.nodes[index].id) { result in
-            switch result {
-            case .success(let rows): self.facts.nodes[index].refusedWrites = rows
-            // Kafka's brokers lack the API.
-            case .failure(let error) where error.code == .unsupportedVersion: break
-            case .failure: self.facts.nodes[index].refusedWrites = nil
-            }
-            self.queryNode(index + 1)
-        }
     }
 }
 

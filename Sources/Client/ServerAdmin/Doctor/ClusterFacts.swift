@@ -10,6 +10,8 @@ import MartletMetadata
 package struct ClusterFacts: Sendable {
     /// A broker, as reached at its advertised address.
     struct Node: Sendable {
+        static let demotionSetting = "martlet.demotion.enable"
+
         let id: Int32
         let endpoint: BrokerAddress
         /// Why the broker could not be reached at that address.
@@ -24,6 +26,10 @@ package struct ClusterFacts: Sendable {
         /// The broker's values of the settings that were requested, by name; empty if they are not known.
         var settings: [String: String] = [:]
         var etcdProblems: [EtcdProblem] = []
+        /// Its measurements, and the symptoms that it sees in other brokers.
+        var health: DescribeQuorumResponse.BrokerHealth?
+        /// Whether the examination has ended early, because the broker is sick.
+        var isIncomplete = false
         var scrubber: ScrubberStatus?
         /// nil if a broker of Martlet was asked for them in vain.
         var refusedWrites: [DescribeUsageResponse.RefusedWrites]? = []
@@ -37,6 +43,12 @@ package struct ClusterFacts: Sendable {
             guard !directories.isEmpty, directories.allSatisfy({ $0.error == nil }) else { return 0 }
             return max(replicaCount - directories.reduce(0) { $0 + $1.partitionCount - $1.arrivingCount }, 0)
         }
+    }
+
+    struct DemotedBroker: Sendable {
+        let id: Int32
+        let demotion: BrokerDemotion
+        let roles: RemainingRoles
     }
 
     /// The difference between a broker's clock and that of this machine.
@@ -56,8 +68,10 @@ package struct ClusterFacts: Sendable {
         var awaited: [TopicPartition: [Int32]] = [:]
         /// Partitions with fewer replicas in sync than min.insync.replicas.
         var belowMinimum: [String] = []
-        /// Partitions with replicas that are not in sync.
+        /// Partitions with replicas that are not in sync, other than those of demoted brokers.
         var behind: [String] = []
+        /// Whether a replica is on a broker that does not run.
+        var lacksBrokers = false
         /// Topics with a single replica, in a cluster of several brokers.
         var single: [String] = []
         /// Topics with several replicas, all of which must be in sync for a producer with acks=all.
@@ -93,6 +107,7 @@ package struct ClusterFacts: Sendable {
     var fenced: [RegisteredBroker] = []
     /// Those of them that have no replicas, as far as this user may describe the topics.
     var fencedWithoutReplicas: Set<Int32> = []
+    var demoted: [DemotedBroker] = []
     var partitions = Partitions()
     var blockedQueues: [BlockedQueue] = []
     var stalledQueues: [StalledQueue] = []
@@ -103,26 +118,45 @@ package struct ClusterFacts: Sendable {
     var balancer: DescribeBalancerResponse?
     var electionDoubts: [DescribeElectionsResponse.ElectionDoubt] = []
     var skew: Skew?
+
+    /// A broker that was fenced a moment ago is still listed for clients.
+    var runningNodes: [Node] { nodes.filter { node in !fenced.contains { $0.id == node.id } } }
+
+    func isDemotedAutomatically(_ id: Int32) -> Bool { demoted.contains { $0.id == id && $0.demotion.isAutomatic } }
+}
+
+extension ClusterFacts.DemotedBroker {
+    /// Returns nil for a broker that is not demoted.
+    init?(_ broker: RegisteredBroker, in cluster: ClusterMetadata) {
+        guard let demotion = broker.demotion else { return nil }
+        self.init(id: broker.id, demotion: demotion, roles: RemainingRoles(of: broker.id, in: cluster))
+    }
 }
 
 extension ClusterFacts.Partitions {
     /// - Parameters:
     ///   - minimums: min.insync.replicas by topic. Other topics are not checked for it.
     ///   - moving: the moves under way. A replica that one of them adds is not expected to be in sync.
-    init(_ cluster: ClusterMetadata, minimums: [String: Int], moving: [TopicPartition: OngoingReassignment]) {
+    ///   - demoted: the brokers whose replicas are not expected to be in sync either.
+    init(
+        _ cluster: ClusterMetadata, minimums: [String: Int], moving: [TopicPartition: OngoingReassignment],
+        demoted: Set<Int32>
+    ) {
         for topic in cluster.topics.values.sorted(by: { $0.name < $1.name }) {
             for partition in topic.partitions {
                 count += 1
                 var name: String { "\(topic.name)-\(partition.index)" }
                 let adding = moving[TopicPartition(topic: topic.name, partition: partition.index)]?.adding ?? []
                 let replicaCount = partition.replicas.count - adding.count
+                let outOfSync = partition.replicas.filter { !partition.inSyncReplicas.contains($0) }
+                if partition.replicas.contains(where: { cluster.brokers[$0] == nil }) { lacksBrokers = true }
                 if partition.leader == nil {
                     withoutLeader.append(name)
                 } else if let minimum = minimums[topic.name],
                     partition.inSyncReplicas.count < min(minimum, replicaCount)
                 {
                     belowMinimum.append(name)
-                } else if partition.inSyncReplicas.count < replicaCount {
+                } else if outOfSync.contains(where: { !adding.contains($0) && !demoted.contains($0) }) {
                     behind.append(name)
                 }
             }

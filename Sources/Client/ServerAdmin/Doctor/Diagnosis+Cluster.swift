@@ -30,6 +30,7 @@ extension Diagnosis {
             \(cluster.id ?? "without id"), \(counted(cluster.nodes.count, "broker")), \
             \(counted(cluster.partitions.count, "partition"))
             """)
+        examineHealth(of: cluster)
         examineEtcd(cluster.nodes)
         if let backup = cluster.backup { examineBackup(backup) }
         if let balancer = cluster.balancer { examineBalancer(balancer) }
@@ -38,8 +39,7 @@ extension Diagnosis {
                 .warning, "broker.directories", "the brokers' disks were not checked",
                 why: "This user is not allowed to describe the cluster.", fix: "ask as a user with that permission")
         }
-        // A broker that was fenced a moment ago is still listed for clients.
-        for node in cluster.nodes where !cluster.fenced.contains(where: { $0.id == node.id }) {
+        for node in cluster.runningNodes {
             examineAddress(of: node, in: cluster)
             examineDirectories(of: node)
             examineLogs(of: node)
@@ -50,7 +50,7 @@ extension Diagnosis {
         examineVersions(cluster.nodes)
         examineRetentionDefaults(of: cluster.nodes)
         examineAcls(of: cluster)
-        examine(cluster.partitions)
+        examine(cluster.partitions, lacksBrokers: cluster.partitions.lacksBrokers || !cluster.fenced.isEmpty)
         examineElections(cluster.electionDoubts)
         examineRefusedWrites(on: cluster.nodes)
         for queue in cluster.blockedQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }
@@ -108,6 +108,11 @@ extension Diagnosis {
                 .error, "broker.refused", "TLS or the login fails with \(name) at \(node.endpoint)",
                 why: "Clients cannot use its partitions: \(failure).",
                 fix: "compare its certificate and its security settings with those of the other brokers")
+        } else if node.isIncomplete || (node.failure != nil && cluster.isSick(node.id)) {
+            find(
+                .warning, "broker.unchecked", "\(name) at \(node.endpoint) has not responded in time",
+                why: "It is sick, and its disks and settings may have problems that are not shown here.",
+                fix: "run martlet doctor on its machine, with the options of the broker")
         } else if let failure = node.failure {
             find(
                 .error, "broker.unreachable", "\(name) advertises \(node.endpoint), where no broker responds",
@@ -249,21 +254,24 @@ extension Diagnosis {
                 """)
     }
 
-    private mutating func examine(_ partitions: ClusterFacts.Partitions) {
+    private mutating func examine(_ partitions: ClusterFacts.Partitions, lacksBrokers: Bool) {
+        let remedy =
+            lacksBrokers
+            ? "start the missing brokers" : "all brokers run, so check their disks and the network between them"
         if !partitions.withoutLeader.isEmpty { examineOffline(partitions) }
         if !partitions.belowMinimum.isEmpty {
             find(
                 .error, "partitions.minimum",
                 "partitions with fewer replicas in sync than min.insync.replicas: \(named(partitions.belowMinimum))",
                 why: "Producers with acks=all are refused.",
-                fix: "start the missing brokers, or martlet config set --topic NAME min.insync.replicas=1")
+                fix: "\(remedy), or martlet config set --topic NAME min.insync.replicas=1")
         }
         if !partitions.behind.isEmpty {
             find(
                 .warning, "partitions.behind",
                 "partitions with replicas that are not in sync: \(named(partitions.behind))",
                 why: "Their records have fewer replicas than configured.",
-                fix: "start the missing brokers; martlet cluster brokers shows them, and which lag behind")
+                fix: "\(remedy); martlet cluster brokers shows which are dead or lag behind")
         }
         if !partitions.single.isEmpty {
             find(

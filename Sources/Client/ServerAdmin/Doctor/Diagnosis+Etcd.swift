@@ -1,5 +1,4 @@
 import MartletAdminCore
-import MartletPlainText
 
 /// Checks of what the brokers of a cluster say about etcd.
 extension Diagnosis {
@@ -11,8 +10,8 @@ extension Diagnosis {
     mutating func examineEtcd(_ nodes: [ClusterFacts.Node]) {
         let isFull = nodes.contains { $0.etcdProblems.contains(.full) }
         for problem in EtcdProblem.allCases where !(problem == .nearlyFull && isFull) {
-            let ids = nodes.filter { $0.etcdCauses.contains(problem) }.map { "\($0.id)" }
-            if !ids.isEmpty { report(problem, of: "\(ids.count == 1 ? "broker" : "brokers") \(named(ids))") }
+            let ids = nodes.filter { $0.etcdCauses.contains(problem) }.map(\.id)
+            if !ids.isEmpty { report(problem, of: brokerList(ids)) }
         }
     }
 

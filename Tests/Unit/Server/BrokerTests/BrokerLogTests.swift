@@ -68,6 +68,24 @@ final class Lines: LogSink {
         #expect(lines.all.count == 1 && lines.contains("ERROR", "count=1 partitions=t-1"))
     }
 
+    @Test func changesOfInSyncReplicasAreSummedByBroker() throws {
+        func partitions(inSync: [[NodeID]]) -> [MetadataRecord] {
+            inSync.enumerated().map { index, inSync in
+                let state = PartitionState(
+                    replicas: [1, 2, 3], directories: [.zero, .zero, .zero], inSyncReplicas: inSync, leader: 1)
+                return .partition(PartitionRecord(topicId: id, partition: Int32(index), state: state))
+            }
+        }
+        var news = news()
+        let rows = partitions(inSync: [[1, 2, 3], [1, 2, 3], [1, 3]])
+        let made = try delta([.topic(TopicRecord(name: "t", id: id))] + rows)
+        news.record(try delta(partitions(inSync: [[1, 2], [1], [1, 2]]), over: made.image), at: 0)
+        #expect(lines.all.count == 1)
+        #expect(
+            lines.contains(
+                #"left="broker 2 in 1 partition, broker 3 in 3 partitions""#, #"joined="broker 2 in 1 partition""#))
+    }
+
     @Test func eachChangeIsTold() throws {
         var news = news()
         let made = try delta(topic("t", id, partitions: 0..<2) + [setting(.topic("t"), "retention.ms", "5")])

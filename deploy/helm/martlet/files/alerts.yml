@@ -32,6 +32,16 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations: {summary: 'the cluster takes a broker for dead'}
+      - alert: BrokerDemoted
+        expr: 'max by (broker, symptom) (martlet_broker_demotion_measurement_seconds) > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'broker {{ $labels.broker }} is demoted for the symptom {{ $labels.symptom }}, which measured {{ $value }} s: martlet doctor says more'}
+      - alert: BrokerSick
+        expr: 'max by (broker, symptom) (max_over_time(martlet_broker_symptom_seconds[2m]) > 0 unless on (instance) martlet_self_demoted > 0) unless on (broker) martlet_broker_demoted > 0'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'broker {{ $labels.broker }} is not demoted despite the symptom {{ $labels.symptom }}, which measures {{ $value }} s: martlet doctor says why'}
       - alert: EtcdUnavailable
         expr: 'martlet_etcd_problem{problem="unavailable"} > 0'
         for: 1m

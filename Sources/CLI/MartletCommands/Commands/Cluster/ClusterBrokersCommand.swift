@@ -10,13 +10,13 @@ struct ClusterBrokersCommand: ParsableCommand {
             commandName: "brokers", abstract: "Show what each broker leads and has, and whether it lags behind",
             discussion: """
                 A fenced broker is one that the others take for dead: it leads nothing until it is back. A broker is behind \
-                with a partition if its replica is not in sync.
+                with a partition if its replica is not in sync. A demoted broker runs, but others have taken over its work.
                 """,
             examples: [
                 Example("all brokers", "martlet cluster brokers"),
                 Example("one JSON object per line", "martlet cluster brokers --json"),
                 Example("wait before the next broker is restarted", "martlet cluster brokers --wait"),
-            ], seeAlso: ["martlet cluster balance", "martlet topic describe"])
+            ], seeAlso: ["martlet cluster balance", "martlet cluster demote", "martlet topic describe"])
     }
 
     @Flag(help: "Wait until all brokers run and all replicas are in sync.")
@@ -52,9 +52,19 @@ extension ClusterLayout {
             table.append([
                 "\(broker.id)", "\(broker.endpoint)", broker.rack ?? "-", "\(load.leaders)",
                 "\(summary.partitionCount)",
-                byteCountText(load.size), "\(load.behind)", broker.isFenced ? "fenced" : "",
+                byteCountText(load.size), "\(load.behind)", broker.stateText,
             ])
         }
         return table
+    }
+}
+
+extension RegisteredBroker {
+    /// Empty for a healthy broker.
+    fileprivate var stateText: String {
+        var states: [String] = []
+        if isFenced { states.append("fenced") }
+        if let demotion { states.append("demoted \(demotion.reason)") }
+        return states.joined(separator: ", ")
     }
 }

@@ -128,8 +128,8 @@ struct ReassignmentRun {
         case .failed(let error):
             progress.clear()
             session.report(error)
-        case .waiting(let dead, let offline):
-            var reasons = dead.map { "broker \($0) is dead" }
+        case .waiting(let dead, let demoted, let offline):
+            var reasons = dead.map { "broker \($0) is dead" } + demoted.compactMap(\.demotionNotice)
             if let first = offline.first {
                 let command = session.hint("martlet topic describe \(first.topic)")
                 reasons.append(

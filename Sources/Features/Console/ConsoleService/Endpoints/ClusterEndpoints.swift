@@ -42,9 +42,8 @@ enum ClusterEndpoints {
     private static func overview(_ call: APICall, parameters _: Parameters) {
         let respond = call.responding { (found: ClusterOverview) in
             var overview = found
-            overview.brokers = found.brokers.map { broker in
-                let endpoint = call.addressForClients(of: NodeID(broker.id)) ?? broker.endpoint
-                return RegisteredBroker(id: broker.id, endpoint: endpoint, rack: broker.rack, isFenced: broker.isFenced)
+            for (index, broker) in found.brokers.enumerated() {
+                overview.brokers[index].endpoint = call.addressForClients(of: NodeID(broker.id)) ?? broker.endpoint
             }
             return overview.json
         }

@@ -1,4 +1,4 @@
-// The first part of the overview: groups that are behind, dead letters, and busy topics.
+// What needs attention: demoted brokers, groups that are behind, dead letters, and busy topics.
 import * as api from "../api.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
@@ -22,6 +22,18 @@ export function attention(signal) {
   return h("section.attention", { "aria-label": "What needs attention" },
     part(signal, groups, groupCards),
     part(signal, topics, busyTopicsCard));
+}
+
+/** Returns null for a broker that is not demoted. */
+export function demotionNotice({ id, demotion }) {
+  if (!demotion) return null;
+  const { since, reason, symptom, witnesses, waitMs } = demotion;
+  const headline = h("strong", `Broker ${id} is demoted ${reason}`);
+  const effect = `, since ${format.time(since)}. Other brokers take over its partitions where they can. `;
+  if (symptom === null) return notice("warn", headline, effect, h("code", `martlet cluster demote ${id} --undo`), " ends this.");
+  return notice("bad", headline, effect,
+    `The symptom was seen by ${witnesses.length === 1 ? "broker" : "brokers"} ${format.some(witnesses)}. `,
+    `The demotion ends after ${format.duration(waitMs)} without symptoms.`);
 }
 
 function groupCards({ behind, deadLetters, problems = [] }) {

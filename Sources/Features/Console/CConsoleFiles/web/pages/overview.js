@@ -7,7 +7,7 @@ import { Poll } from "../poll.js";
 import { address } from "../router.js";
 import { column, numeric, prose, table } from "../table.js";
 import { badge, facts, muted, notice, pageHeader, part, right, section, stateBadge, stats } from "../widgets.js";
-import { attention } from "./attention.js";
+import { attention, demotionNotice } from "./attention.js";
 import { CREATE_TOPIC } from "./topic-changes.js";
 import { health } from "./topics.js";
 
@@ -18,7 +18,7 @@ let lastFindings;
 const BROKERS = [
   column("Broker", "id", id => offer(right("describe-configs", "cluster"),
     h("a.name", { href: address("brokers", id) }, `Broker ${id}`), h("span", `Broker ${id}`))),
-  column("State", "state", stateBadge),
+  column("State", "state", (state, { demotion }) => [stateBadge(state), demotion && [" ", badge("Demoted", "warn")]]),
   column("Address", "host", (host, { port, rack }) => [format.endpoint(host, port), rack && muted(` · ${rack}`)]),
   numeric("Leaders", "leads"),
   numeric("Replicas", "replicas"),
@@ -113,6 +113,7 @@ function balancerPlan({ enabled, items, total }) {
 function summary(cluster) {
   const running = cluster.brokers.filter(broker => broker.state === "running").length;
   return [
+    cluster.brokers.map(demotionNotice),
     cluster.problems.map(problem => notice("warn", problem)),
     stats({
       Brokers: [running, muted(` of ${cluster.brokers.length} running`)],

@@ -2,8 +2,10 @@ import * as api from "../api.js";
 import { h } from "../dom.js";
 import * as format from "../format.js";
 import { offer } from "../permissions.js";
+import { Poll } from "../poll.js";
 import { actions, column, prose, serverList, sortable } from "../table.js";
-import { badge, button, detailHeader, muted, right } from "../widgets.js";
+import { badge, button, detailHeader, muted, part, right } from "../widgets.js";
+import { demotionNotice } from "./attention.js";
 import { changeSetting } from "./topic-changes.js";
 
 const SOURCES = {
@@ -28,8 +30,11 @@ export function topicSettings(signal, topic) {
 }
 
 export function brokerPage(signal, broker) {
+  const cluster = new Poll(signal, request => api.get("/cluster", {}, request));
+  const demotion = ({ brokers }) => brokers.filter(({ id }) => String(id) === broker).map(demotionNotice);
   return [
     detailHeader("", `Broker ${broker}`, muted("Change settings with ", h("code", "martlet config set"))),
+    part(signal, cluster, demotion, right("describe", "cluster")),
     serverList(signal, {
       route: api.path`/brokers/${broker}/settings`, label: "settings", columns: COLUMNS, interval: 30_000,
       needs: right("describe-configs", "cluster"),
