@@ -27,6 +27,7 @@ package enum Model: String, CaseIterable, Sendable {
     case backup
     case tiering
     case damage
+    case gray
     // Each of these is one of the models above with the `Focus` of the same name.
     case slowMirrors
     case slowSingleMirror
@@ -81,6 +82,7 @@ package enum Model: String, CaseIterable, Sendable {
         case .backup: try outcome(in: BackupModelRun(seed: seed))
         case .tiering: try outcome(in: BackupModelRun(seed: seed, isTiered: true))
         case .damage: try outcome(in: DamageModelRun(seed: seed))
+        case .gray: try outcome(in: GrayModelRun(seed: seed))
         case .slowMirrors: try outcome(in: CombinedModelRun(seed: seed, focus: .slowMirrors))
         case .slowSingleMirror: try outcome(in: CombinedModelRun(seed: seed, focus: .slowSingleMirror))
         case .loweredMinimum: try outcome(in: CombinedModelRun(seed: seed, focus: .loweredMinimum))

@@ -145,6 +145,9 @@ extension PlantedBug {
         case .followersNotScrubbed: [.unreadDamage]
         case .segmentLeavesDiskUnverified: [.lostTieredObjects]
         case .lostObjectNotUploaded: [.lostObjects]
+        case .demotionIgnoresFloor, .demotedReplicaStaysOutBelowFloor, .demotedBrokerKeepsLeading,
+            .severalBrokersDemoted, .accusedWithoutComparison, .demotionEndsDespiteSymptoms, .laggingFollowerJoins:
+            [.gray]
         }
     }
 }

@@ -25,6 +25,8 @@ package struct SimulatedBroker {
         }
     }
 
+    private static let syncThreads = ["sync-0", "wal-0", "probe-0"]
+
     private let simulation: Simulation
     private let process: SimulatedProcess
     private let broker: StartedBroker
@@ -69,8 +71,16 @@ package struct SimulatedBroker {
 
     /// Has the syncs of its first log directory hang, or go on.
     package func setSyncsHanging(_ isHanging: Bool) {
-        for thread in ["sync-0", "wal-0", "probe-0"] { process.setHanging(isHanging, thread: thread) }
+        for thread in Self.syncThreads { process.setHanging(isHanging, thread: thread) }
     }
+
+    /// Has the syncs of its first log directory take so much longer.
+    func setSyncDelay(_ delay: Interval) {
+        for thread in Self.syncThreads { process.setDelay(delay, thread: thread) }
+    }
+
+    /// Has a shard hang in its next tick, or go on.
+    func setHanging(_ isHanging: Bool, shard: Int) { process.setHanging(isHanging, thread: "shard-\(shard)") }
 
     /// Sets how far its wall clock is ahead.
     func setClockError(_ error: Interval) { process.clockError = error }

@@ -11,6 +11,8 @@ import MartletSimulatedDisk
 /// A machine of a simulated cluster: its disk, and the broker that runs on it now.
 final class ClusterMember {
     static let directory = "/data"
+    /// With this setting, a demotion ends at most 10 s after its fault, also after many relapses.
+    static let shortDemotions = ("martlet.demotion.wait.ms", "500")
 
     let id: Int
     let address: SocketAddress
@@ -126,6 +128,8 @@ final class ClusterMember {
         case full, hanging, failing
         /// Each write to a log takes this long.
         case slow(Interval)
+        /// Each sync takes this long. Only the threads that sync wait for it.
+        case slowSyncs(Interval)
         /// Writes to logs are slow, and some of them find no space.
         case brieflyFull(seed: UInt64)
         /// Writes to logs are quick, so the shards make them, and some of them find no space.
@@ -140,6 +144,11 @@ final class ClusterMember {
         didSet {
             if diskTrouble != nil { hadDiskTrouble = true }
             broker?.setSyncsHanging(diskTrouble == .hanging)
+            if case .slowSyncs(let time)? = diskTrouble {
+                broker?.setSyncDelay(time)
+            } else {
+                broker?.setSyncDelay(.zero)
+            }
             disk.withFaults { [diskTrouble] faults in
                 faults = SimulatedFaults()
                 switch diskTrouble {
@@ -150,7 +159,7 @@ final class ClusterMember {
                     faults.delayLogWrites(by: .milliseconds(30))
                     faults.refuseSomeLogWrites(seed: seed)
                 case .nearlyFull(let seed)?: faults.refuseSomeLogWrites(seed: seed)
-                case .hanging?, nil: break
+                case .hanging?, .slowSyncs?, nil: break
                 }
             }
         }
@@ -161,6 +170,7 @@ final class ClusterMember {
         setCutOff(false)
         setSlow(false)
         isPaused = false
+        blockedShard = nil
         // Only a restart makes a broker trust such a disk again.
         if diskTrouble == .failing { kill() }
         diskTrouble = nil
@@ -170,6 +180,14 @@ final class ClusterMember {
 
     var isPaused = false {
         didSet { broker?.setPaused(isPaused) }
+    }
+
+    /// A shard that does not end its tick.
+    var blockedShard: Int? {
+        didSet {
+            if let oldValue { broker?.setHanging(false, shard: oldValue) }
+            if let blockedShard { broker?.setHanging(true, shard: blockedShard) }
+        }
     }
 
     /// Whether the broker can talk to etcd.

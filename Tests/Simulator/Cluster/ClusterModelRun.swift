@@ -69,7 +69,7 @@ package struct ClusterModelRun: TimedModelRun {
         let settings = [
             ("martlet.shards", "\(Int.random(in: 1...2, using: &generator))"), ("min.insync.replicas", "2"),
             ("offsets.topic.num.partitions", "1"), ("offsets.topic.replication.factor", "\(min(size ?? 3, 3))"),
-            ("group.initial.rebalance.delay.ms", "0"),
+            ("group.initial.rebalance.delay.ms", "0"), ClusterMember.shortDemotions,
             ("replica.lag.time.max.ms", generator.chance(0.5) ? "30000" : "2000"),
             ("unclean.leader.election.enable", PlantedBug.uncleanElection.isOn ? "true" : "false"),
         ]

@@ -26,6 +26,8 @@ final class Site {
     /// Empty unless the site has a bucket.
     let highWatermarks = Shared(HighWatermarkHistory())
     let settings: [String: String]
+    /// Gets the metadata after each change, and throws if it breaks an invariant of the model.
+    var checkMetadata: (ClusterImage) throws -> Void = { _ in }
     private let bucket: SimulatedBucket?
     private let driver: SimulationDriver
     private var generator: SeededGenerator
@@ -84,6 +86,7 @@ final class Site {
             ("log.initial.task.delay.ms", "1000"), ("log.segment.delete.delay.ms", "1000"),
             ("replica.lag.time.max.ms", "3000"), ("auto.create.topics.enable", "false"),
             ("authorizer.class.name", BrokerKeys.standardAuthorizer), ("super.users", "User:ANONYMOUS"),
+            ClusterMember.shortDemotions,
         ]
         let settings = own.filter { self.settings[$0.0] == nil } + settings.sorted(by: <).map { ($0.key, $0.value) }
         let member = try ClusterMember(
@@ -124,6 +127,7 @@ final class Site {
         let hasChanged = metadata.update() || hasUnauditedMetadata
         hasUnauditedMetadata = false
         try audit.change { if hasChanged || $0.hasChanges { try $0.check(metadata.image) } }
+        if hasChanged { try checkMetadata(metadata.image) }
     }
 
     /// Lets `checkDurability` pass over damaged replicas; nil ends that.
@@ -192,6 +196,36 @@ extension Site {
         try awaitHealth()
         guard try driver.wait(atMost: .seconds(120), until: { history.change { $0.busyWriters == 0 } }) else {
             throw ModelFailure("settling: a writer does not finish")
+        }
+    }
+}
+
+// MARK: - Reading
+
+extension Site {
+    /// The internal topics are compacted too.
+    func isCompacted(_ partition: TopicPartition) -> Bool { partition.topic != topics.retained }
+
+    /// Every replica serves all that was committed and not deleted, and nothing else. The writers have to be at rest.
+    func compareReplicas(with history: Shared<RecordHistory>) throws {
+        for partition in partitions {
+            try driver.eventually("reading") {
+                let bounds = try client.bounds(of: partition)
+                guard let state = try client.partitions()[partition] else {
+                    throw NotYet("\(partition) is unknown")
+                }
+                for broker in state.replicaNodes {
+                    let read = try CommittedRead(of: partition, bounds, isStable: true, on: broker, client)
+                    let place = "\(partition) on broker \(broker)"
+                    let start = max(read.logStartOffset, bounds.lowerBound)
+                    try history.change { history in
+                        try history.take(read, of: partition, from: place)
+                        try history.checkNothingIsLost(
+                            read, of: partition, from: start, isCompacted: isCompacted(partition), in: place)
+                        try history.checkDeletions(read, of: partition, in: place)
+                    }
+                }
+            }
         }
     }
 }

@@ -36,7 +36,7 @@ final class SiteClient {
             return connection
         }
 
-        private static func address(of broker: Int32) -> BrokerAddress {
+        static func address(of broker: Int32) -> BrokerAddress {
             BrokerAddress(host: "10.0.0.\(broker)", port: 9092)
         }
     }

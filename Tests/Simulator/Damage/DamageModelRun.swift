@@ -132,7 +132,7 @@ final class DamageModelRun: TimedModelRun {
         history.change { $0.isPaused = false }
         try passWithFewWrites(.seconds(seconds))
         try site.settle(history)
-        try compare()
+        try site.compareReplicas(with: history)
     }
 
     private func noteDamage(_ descriptions: [String: String], in place: String) {
@@ -200,12 +200,12 @@ extension DamageModelRun {
             throw ModelFailure("repair: broker \(victim.id) has truncated intact records: \(path)")
         }
         site.excuse(nil)
-        try compare()
+        try site.compareReplicas(with: history)
         if ending == .keepsRunning {
             // Some files are read only at a start.
             try restart(victim)
             try awaitWholeDisks()
-            try compare()
+            try site.compareReplicas(with: history)
         }
         if scenario.delaysCompaction { try set(Self.compactionLag, to: nil, of: .broker(victim.node.rawValue)) }
     }
@@ -289,13 +289,13 @@ extension DamageModelRun {
         try site.settle(history)
         if kind == .flipped {
             // A listing does not show a flipped bit, so an object that no broker reads keeps it.
-            try compare()
+            try site.compareReplicas(with: history)
             backup.bucket.state.change { state in
                 for key in keys where state.objects[key] != nil { state.objects[key] = intact[key] }
             }
         }
         try backup.awaitIntactPoint(of: site)
-        try compare()
+        try site.compareReplicas(with: history)
         if generator.chance(0.3) { try backup.checkNewestPoint(of: site, history: history) }
     }
 }
@@ -303,9 +303,6 @@ extension DamageModelRun {
 // MARK: - Checks
 
 extension DamageModelRun {
-    /// The internal topics are compacted too.
-    private func isCompacted(_ partition: TopicPartition) -> Bool { partition.topic != site.topics.retained }
-
     /// Reads the victim's replicas that count as in sync. They may fail, but must not skip or serve anything wrongly.
     private func readDuringRepair(from victim: ClusterMember) throws {
         let broker = victim.node.rawValue
@@ -317,33 +314,10 @@ extension DamageModelRun {
                 let place = "the damaged \(partition) on broker \(broker)"
                 try history.change { history in
                     try history.take(read, of: partition, from: place)
-                    try history.checkPrefix(read, of: partition, isCompacted: isCompacted(partition), in: place)
+                    try history.checkPrefix(read, of: partition, isCompacted: site.isCompacted(partition), in: place)
                 }
             } catch let obstacle as NotYet {
                 driver.note("a read fails: \(obstacle.reason)")
-            }
-        }
-    }
-
-    /// Every replica serves all that was committed and not deleted, and nothing else. The writers have to be at rest.
-    private func compare() throws {
-        for partition in site.partitions {
-            try driver.eventually("reading") {
-                let bounds = try site.client.bounds(of: partition)
-                guard let state = try site.client.partitions()[partition] else {
-                    throw NotYet("\(partition) is unknown")
-                }
-                for broker in state.replicaNodes {
-                    let read = try CommittedRead(of: partition, bounds, isStable: true, on: broker, site.client)
-                    let place = "\(partition) on broker \(broker)"
-                    let start = max(read.logStartOffset, bounds.lowerBound)
-                    try history.change { history in
-                        try history.take(read, of: partition, from: place)
-                        try history.checkNothingIsLost(
-                            read, of: partition, from: start, isCompacted: isCompacted(partition), in: place)
-                        try history.checkDeletions(read, of: partition, in: place)
-                    }
-                }
             }
         }
     }
@@ -368,9 +342,9 @@ extension DamageModelRun {
             return log
         }
         let start = history.change { $0.deletions[partition]?.allowedStart ?? 0 }
-        let lasting = history.change { $0.lastingOffsets(of: partition, isCompacted: isCompacted(partition)) }
+        let lasting = history.change { $0.lastingOffsets(of: partition, isCompacted: site.isCompacted(partition)) }
         // Without compaction, a replica also needs the markers and the aborted records that any other has.
-        let needed = isCompacted(partition) ? lasting : lasting + logs.flatMap(\.offsets)
+        let needed = site.isCompacted(partition) ? lasting : lasting + logs.flatMap(\.offsets)
         let isTiered = tiering != nil && partition.topic == site.topics.retained
         for (member, log) in zip(members, logs) {
             let place = "\(partition) on the disk of broker \(member.id)"
@@ -382,7 +356,7 @@ extension DamageModelRun {
             guard start == 0 else { continue }
             let found = try LogVerifier(member.disk).verify(partition: directory).damage
             if let damage = found.first(where: { $0.path.hasSuffix(".log") }) { throw NotYet("\(place): \(damage)") }
-            if !isCompacted(partition), let offset = log.difference(from: logs[0]) {
+            if !site.isCompacted(partition), let offset = log.difference(from: logs[0]) {
                 throw NotYet("\(place) differs from broker \(members[0].id) at offset \(offset)")
             }
         }

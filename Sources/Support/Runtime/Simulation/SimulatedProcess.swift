@@ -31,6 +31,12 @@ public final class SimulatedProcess {
         activity.raise()
     }
 
+    /// Has each tick of one thread take this long before it does its work, as on a slow disk. The other threads go on.
+    public func setDelay(_ delay: Interval, thread name: String) {
+        for case let loop as SimulatedLoop in steppers where loop.name == name { loop.delay = delay }
+        activity.raise()
+    }
+
     /// Calls `ready` with each loop and pool that has something to do now.
     ///
     /// - Returns: when the first of the others will.
@@ -97,6 +103,9 @@ final class SimulatedLoop: Stepper {
     let name: String
     let waker: EventLoopWaker
     var isHanging = false
+    var delay = Interval.zero
+    /// When the tick began that hangs or is delayed.
+    private var heldSince: MonotonicTime?
     private let poll: SimulatedPoll
     private var state: State
     private var isInStep = false
@@ -119,7 +128,8 @@ final class SimulatedLoop: Stepper {
 
     var nextStep: MonotonicTime {
         // Its thread is blocked.
-        if isInStep || isHanging { return .distantFuture }
+        if isInStep { return .distantFuture }
+        if let heldSince { return isHanging ? .distantFuture : heldSince + delay }
         if waker.isSignalled { return .atOnce }
         if poll.hasChanged {
             poll.hasChanged = false
@@ -137,6 +147,8 @@ final class SimulatedLoop: Stepper {
     }
 
     func step() {
+        if heldSince == nil, isHanging || delay > .zero { return hold() }
+        heldSince = nil
         isInStep = true
         defer {
             isInStep = false
@@ -147,6 +159,13 @@ final class SimulatedLoop: Stepper {
         case .running(let eventLoop): if !eventLoop.tick() { state = .ended }
         case .ended: break
         }
+    }
+
+    /// Begins a tick whose work comes in a later step.
+    private func hold() {
+        let now = MonotonicTime.current()
+        heldSince = now
+        if case .running(let eventLoop) = state { eventLoop.options.tickStopwatch?.start(at: now) }
     }
 
     func kill() {
