@@ -17,6 +17,9 @@ from testkit import brokers, networks
 from testkit.cli import call, run
 from testkit.reserved_ports import reserve_port, reserve_ports
 
+# For tests that pause brokers, or cut them off, again and again. By default each relapse would add minutes.
+SHORT_DEMOTIONS = {"martlet.demotion.wait.ms": 250}
+
 
 def etcd_path():
     """A PATH with an etcd: the one in the folder SERVERS_HOME, or the Debian package's."""

@@ -8,7 +8,7 @@ from confluent_kafka import ElectionType, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from testkit.cli import run
-from testkit.clusters import Cluster
+from testkit.clusters import SHORT_DEMOTIONS, Cluster
 from testkit.replicated_topic import create, expect, write
 from testkit.waiting import wait_until
 
@@ -21,7 +21,7 @@ def cluster(tmp_path, request):
     """Its elections wait without a limit, and only the last broker that stops stays eligible."""
     settings = {"martlet.election.wait.ms": -1, "min.insync.replicas": 1, "martlet.shards": 3}
     settings["log.cleaner.backoff.ms"] = 100
-    with Cluster(tmp_path, settings) as cluster:
+    with Cluster(tmp_path, settings | SHORT_DEMOTIONS) as cluster:
         request.node.brokers = cluster.brokers
         create(cluster)
         write(cluster, range(100))

@@ -11,13 +11,13 @@ import pytest
 
 from testkit import clients, groups, networks
 from testkit.clients import Writer
-from testkit.clusters import Cluster
+from testkit.clusters import SHORT_DEMOTIONS, Cluster
 
 CYCLES = int(os.environ.get("CLUSTER_CYCLES", 2))
 WRITERS = [clients.AIOKafka(), clients.KafkaPython(), clients.Confluent()]
 READERS = [groups.ClassicMember, groups.ConsumerProtocolMember, groups.KafkaPythonMember]
 PARTITIONS = 3
-SETTINGS = groups.SETTINGS | {"offsets.topic.replication.factor": 3}
+SETTINGS = groups.SETTINGS | SHORT_DEMOTIONS | {"offsets.topic.replication.factor": 3}
 
 # What happens to a cluster, which broker comes first, and what has to happen before the loss ends.
 LOSSES = {

@@ -26,6 +26,7 @@ from testkit.waiting import wait_until
 MINUTES = float(os.environ.get("MIXED_MINUTES") or 2)
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly, pytest.mark.timeout(MINUTES * 60 + 900)]
 SETTINGS = registries.SETTINGS | {
+    **clusters.SHORT_DEMOTIONS,
     "auto.create.topics.enable": "false",
     "min.insync.replicas": 2,
     "replica.lag.time.max.ms": 3_000,

@@ -17,7 +17,7 @@ import pytest
 from testkit import mirrors
 from testkit.cli import call
 from testkit.clients import Background
-from testkit.clusters import Cluster, Relay, stopped_etcd
+from testkit.clusters import SHORT_DEMOTIONS, Cluster, Relay, stopped_etcd
 from testkit.codec import unsigned_varint
 from testkit.disks import fill
 from testkit.hostile import MIB, Memory
@@ -44,7 +44,7 @@ LISTS = ["/cluster", "/topics", "/groups", "/clients", "/findings", "/schemas", 
 
 @pytest.fixture
 def cluster(tmp_path, request):
-    with Cluster(tmp_path, SETTINGS | {"offsets.topic.replication.factor": 3}) as cluster:
+    with Cluster(tmp_path, SETTINGS | SHORT_DEMOTIONS | {"offsets.topic.replication.factor": 3}) as cluster:
         request.node.brokers = cluster.brokers
         wait_until(lambda: not refusal(Api(cluster.brokers[0]).create, "t", 3))
         cluster.heal()
