@@ -23,6 +23,7 @@ package final class ControlThread {
     private var migrationFromEtcd: MigrationFromEtcd?
     private var contacts: [ShardContacts] = []
     private var isolation: IsolationWatch?
+    private var stalls: StallWatch?
     private let publisher = MetadataPublisher()
     private let controllerEvents: ControllerEventManager
     private let metrics: MetricsGatherer
@@ -124,6 +125,7 @@ package final class ControlThread {
             replicaEvents.apply(delta, nodeID: context.nodeID)
             publisher.publish(delta)
             isolation?.openIfCaughtUp()
+            stalls?.update(delta.image)
             cluster?.followChange()
         }
         scheduleUpkeep()
@@ -168,6 +170,7 @@ package final class ControlThread {
             isolation = IsolationWatch(
                 loop, shards, gate: context.gate, respondedAt: { [unowned self] in cluster?.etcdRespondedAt },
                 isLeftBehind: { [unowned self] in cluster?.isLeftBehind ?? false })
+            stalls = StallWatch(context: context, loop: loop, shards: shards)
         case .publishStart(let done): publishStart(done)
         case .register(let endpoints, let done): register(endpoints, done)
         case .beginLeaving(let done):

@@ -171,7 +171,8 @@ struct BrokerStartup {
             searches: try BlockingPool(name: "search", threads: 1),
             logins: try BlockingPool(name: "login", threads: 1 + ProcessSetup.processorCount / 8, queueCapacity: 512),
             batchWorkers: try BlockingPool(name: "batches", threads: BatchWorkers.threadsPerShard * shardCount),
-            assignors: try BlockingPool(name: "assignor", threads: 2), kerberos: kerberos)
+            assignors: try BlockingPool(name: "assignor", threads: 2),
+            metricsWriter: try BlockingPool(name: "metrics", threads: 1), kerberos: kerberos)
     }
 
     /// Marks the broker as running, and logs its start.

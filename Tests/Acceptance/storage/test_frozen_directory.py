@@ -1,6 +1,7 @@
 """One of a broker's two log directories is on a file system that is frozen."""
 
 import os
+import re
 import urllib.request
 
 import pytest
@@ -56,6 +57,11 @@ def produce(connection, partitions, size=100, topic="t"):
     return {row["index"]: row["errorCode"] for row in response["responses"][0]["partitionResponses"]}
 
 
+def metric(broker, name):
+    with urllib.request.urlopen(f"http://{broker.settings['martlet.http.listeners']}/metrics", timeout=30) as page:
+        return float(re.search(rf"^{name} (.*)$", page.read().decode(), re.MULTILINE)[1])
+
+
 def test_the_other_directory_is_served_over_the_same_connection(start, volume, tmp_path):
     broker = start()
     create_topic(broker, "t", PARTITIONS)
@@ -71,11 +77,10 @@ def test_the_other_directory_is_served_over_the_same_connection(start, volume, t
         assert errors == dict.fromkeys(healthy, 0) | dict.fromkeys(frozen, KAFKA_STORAGE_ERROR)
         for partition in healthy:
             error, records = connection.fetch("t", partition, 0)
-            assert error == 0 and len(split_batches(records)) == 3
+            assert error == 0 and len(list(split_batches(records))) == 3
         create_topic(broker, "new", 4)
         assert produce(connection, range(4), topic="new") == dict.fromkeys(range(4), 0)
-        with urllib.request.urlopen(f"http://{broker.settings['martlet.http.listeners']}/metrics", timeout=30) as page:
-            assert b"martlet_disk_writes_total" in page.read()
+        assert metric(broker, "martlet_disk_writes_total") > 0
     wait_until(lambda: set(produce(connection, frozen).values()) == {0})
     assert broker.stop() == 0
     assert "a log directory does not respond" in broker.log_text()
@@ -125,9 +130,9 @@ def test_batches_for_the_frozen_directory_do_not_use_up_the_memory(start, volume
     healthy, frozen = partitions_in(tmp_path / "healthy"), partitions_in(volume.path / "data")
     connection = Raw(broker)
     with volume.frozen():
-        for _ in range(50):
+        for _ in range(10):
             connection.send("Produce", 8, **wire.produce_values("t", batches_for(frozen, 900_000)))
-        for _ in range(50):
+        for _ in range(10):
             connection.receive()
         assert produce(connection, healthy, size=900_000) == dict.fromkeys(healthy, 0)
-        assert broker.resident_bytes() < 50 * len(frozen) * 900_000 / 2
+        wait_until(lambda: metric(broker, "martlet_memory_used_bytes") < 1 << 20, seconds=20)

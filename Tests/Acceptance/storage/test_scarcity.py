@@ -7,7 +7,6 @@ import os
 import select
 import shutil
 import struct
-import subprocess
 
 import pytest
 from confluent_kafka import TopicPartition

@@ -80,7 +80,7 @@ package struct SimulatedBroker {
     }
 
     /// Has a shard hang in its next tick, or go on.
-    func setHanging(_ isHanging: Bool, shard: Int) { process.setHanging(isHanging, thread: "shard-\(shard)") }
+    package func setHanging(_ isHanging: Bool, shard: Int) { process.setHanging(isHanging, thread: "shard-\(shard)") }
 
     /// Sets how far its wall clock is ahead.
     func setClockError(_ error: Interval) { process.clockError = error }

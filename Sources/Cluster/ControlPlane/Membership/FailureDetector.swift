@@ -24,6 +24,8 @@ final class FailureDetector {
     private let died: (PeerLink.Peer) -> Void
     private let doubted: (Set<NodeID>) -> Void
     private var inDoubt: Set<NodeID> = []
+    /// These are never in doubt. Their partitions have moved already, and one with a blocked shard closes each new connection.
+    private var demoted: Set<NodeID> = []
     private var links: [NodeID: PeerLink] = [:]
     private lazy var securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.resolvers)
     private let log = Logger(label: "cluster")
@@ -48,6 +50,7 @@ final class FailureDetector {
     /// Connects to all brokers that are active now, and leaves the others.
     func update(_ image: ClusterImage) {
         let others = image.brokers.values.filter { $0.isActive && $0.id != context.nodeID }
+        demoted = Set(others.filter { $0.demotion != nil }.map(\.id))
         links.connect(to: others, listener: context.configuration.interBrokerListener) { peer in
             let link = PeerLink(
                 to: peer, from: context.nodeID, on: loop, resolvers: context.resolvers, securer,
@@ -81,7 +84,7 @@ final class FailureDetector {
     }
 
     private func publishDoubts() {
-        let now = Set(links.filter(\.value.isInDoubt).keys)
+        let now = Set(links.filter(\.value.isInDoubt).keys).subtracting(demoted)
         if now != inDoubt { doubted(now) }
         inDoubt = now
     }

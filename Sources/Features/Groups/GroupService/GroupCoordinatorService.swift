@@ -22,7 +22,7 @@ package final class GroupCoordinatorService: ShardService {
     private let topics: TopicTable
     private var series: GroupSeries
     /// Only shard 0 uses it.
-    private lazy var metrics = GroupMetricsCollector(loop, view.pool, peers)
+    private lazy var metrics = GroupMetricsCollector(loop, view.context.metricsWriter, peers)
     private let notices = GroupNoticeLogger()
     private lazy var loads = CoordinatorLoadLog(on: loop) { [notices] partitions, groups, duration in
         notices.log.logger.info(

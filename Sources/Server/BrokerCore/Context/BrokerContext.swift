@@ -41,13 +41,15 @@ package final class BrokerContext: Sendable {
     let batchWorkers: BlockingPool
     /// Threads that compute the assignments of large consumer groups, which may take seconds.
     package let assignors: BlockingPool
+    /// A thread that writes the text of the metrics. It touches no disk, so it can report one that hangs.
+    package let metricsWriter: BlockingPool
 
     package init(
         configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
         makeEtcdClient: EtcdClientMaker?, makeObjectStore: ObjectStoreMaker?, status: BrokerStatus,
         connectionLimit: Int, partitions: PartitionEnvironment,
         resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool,
-        assignors: BlockingPool, kerberos: [KerberosAuthority]
+        assignors: BlockingPool, metricsWriter: BlockingPool, kerberos: [KerberosAuthority]
     ) {
         self.makeEtcdClient = makeEtcdClient
         self.makeObjectStore = makeObjectStore
@@ -63,6 +65,7 @@ package final class BrokerContext: Sendable {
         self.logins = logins
         self.batchWorkers = batchWorkers
         self.assignors = assignors
+        self.metricsWriter = metricsWriter
         self.kerberos = kerberos
     }
 

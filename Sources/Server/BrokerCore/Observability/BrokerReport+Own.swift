@@ -95,7 +95,7 @@ extension BrokerReport {
 
     /// Writes the metrics of the process under the customary names of Prometheus' clients, and its disk traffic under
     /// Kafka's names.
-    func write(_ process: ProcessStatistics, to writer: inout ExpositionWriter) {
+    static func write(_ process: ProcessStatistics, to writer: inout ExpositionWriter) {
         writer.begin("process_cpu_seconds_total", .counter, "User and system time.")
         writer.sample(process.cpuSeconds)
         func gauge(_ name: String, help: String, value: Double) {

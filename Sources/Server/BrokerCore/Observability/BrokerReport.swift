@@ -17,6 +17,7 @@ struct BrokerReport: Sendable {
     /// The metrics of the control plane.
     let cluster: MetricsSection
     let services: [MetricsSection]
+    let stalls: StallReport
     let recent: RecentMetrics
     let phase: BrokerStatus.Phase
     let troubles: [BrokerStatus.Trouble]
@@ -44,6 +45,18 @@ struct BrokerReport: Sendable {
         for service in services { service.write(&writer) }
         writeAccess(to: &writer)
         writeOwn(to: &writer)
+        stalls.write(to: &writer)
+        BrokerReport.write(process, to: &writer)
+        return writer.bytes
+    }
+
+    /// The metrics that need no shard. Sums over only some of the shards would look like counters that were reset.
+    static func expositionWithoutShards(
+        cluster: MetricsSection, stalls: StallReport, process: ProcessStatistics
+    ) -> [UInt8] {
+        var writer = ExpositionWriter()
+        cluster.write(&writer)
+        stalls.write(to: &writer)
         write(process, to: &writer)
         return writer.bytes
     }

@@ -4,13 +4,16 @@ import MartletPartitions
 import MartletRuntime
 
 /// Gathers the metrics, on the control plane's thread: a report from each shard, and a section from each service. Then
-/// it has the text written on the blocking pool. Only one round runs at a time; requests that arrive meanwhile get the
-/// same response.
+/// it has the text written on another thread. Only one round runs at a time; requests that arrive meanwhile get the
+/// same response. While a shard is blocked, the response has only the metrics that need no shard.
 package final class MetricsGatherer {
     package typealias Reply = @Sendable (Result<[UInt8], MetricsUnavailable>) -> Void
 
     /// How long a round waits for the shards.
     package static let timeout = Interval.seconds(10)
+    /// A round does not wait for a shard whose tick has lasted this long.
+    private static let longestTick = Interval.seconds(3)
+    private static let checkInterval = Interval.milliseconds(500)
 
     private let loop: EventLoop
     private let context: BrokerContext
@@ -37,7 +40,7 @@ package final class MetricsGatherer {
         /// By shard.
         var reports: [ShardReport?]
         var services: [MetricsSection]?
-        let deadline: DeadlineToken
+        let deadline: MonotonicTime
         let describe: () -> MetricsSection
     }
 
@@ -66,11 +69,11 @@ package final class MetricsGatherer {
         }
         waiting.append(reply)
         guard round == nil else { return }
+        guard !isShardBlocked else { return finishWithoutShards(cluster: describe()) }
         number += 1
-        let deadline = loop.schedule(after: MetricsGatherer.timeout) { [unowned self] in
-            fail("A shard did not respond.")
-        }
+        let deadline = loop.now + MetricsGatherer.timeout
         round = Round(number: number, reports: shards.map { _ in nil }, deadline: deadline, describe: describe)
+        checkLater(round: number)
         let arrivals = arrivals
         let number = number
         for (index, shard) in shards.enumerated() {
@@ -80,6 +83,22 @@ package final class MetricsGatherer {
             .call { shard in
                 shard.collectServiceMetrics { arrivals.post(Arrival(round: number, content: .services($0))) }
             })
+    }
+
+    private var isShardBlocked: Bool { context.status.health.shardStall(at: loop.now) >= MetricsGatherer.longestTick }
+
+    /// Ends the round if it has to wait for a blocked shard, or for too long.
+    private func checkLater(round number: UInt64) {
+        loop.schedule(after: MetricsGatherer.checkInterval) { [unowned self] in
+            guard let round, round.number == number else { return }
+            if isShardBlocked {
+                finishWithoutShards(cluster: round.describe())
+            } else if loop.now >= round.deadline {
+                fail("A shard did not respond.")
+            } else {
+                checkLater(round: number)
+            }
+        }
     }
 
     private func arrived(_ arrival: Arrival) {
@@ -100,30 +119,36 @@ package final class MetricsGatherer {
     // MARK: The end of a round
 
     private func finish(_ round: Round, reports: [ShardReport], services: [MetricsSection]) {
-        loop.cancel(round.deadline)
-        self.round = nil
-        let replies = exchange(&waiting, with: [])
         let recent = history.add(reports, now: loop.now)
         let status = context.status
         let report = BrokerReport(
-            shards: reports, cluster: round.describe(), services: services, recent: recent, phase: status.phase,
+            shards: reports, cluster: round.describe(), services: services,
+            stalls: StallReport(status.health, at: loop.now), recent: recent, phase: status.phase,
             troubles: status.troubles, logs: status.progress.logs,
             startSeconds: Double(status.startDuration.nanoseconds) / 1e9,
             build: context.build, directories: context.directoryPaths, spaces: spaces.current)
+        respond { report.exposition(ProcessStatistics.current()) }
+    }
+
+    private func finishWithoutShards(cluster: MetricsSection) {
+        let stalls = StallReport(context.status.health, at: loop.now)
+        respond { BrokerReport.expositionWithoutShards(cluster: cluster, stalls: stalls, process: .current()) }
+    }
+
+    private func respond(with makeText: @escaping @Sendable () -> [UInt8]) {
+        round = nil
+        let replies = exchange(&waiting, with: [])
         do {
-            try loop.runOrRefuse(
-                on: context.pool,
-                job: {
-                    let text = report.exposition(ProcessStatistics.current())
-                    for reply in replies { reply(.success(text)) }
-                }, completion: { _ in })
+            try context.metricsWriter.submit {
+                let text = makeText()
+                for reply in replies { reply(.success(text)) }
+            }
         } catch {
             for reply in replies { reply(.failure(MetricsUnavailable(reason: "The broker is too busy: \(error)."))) }
         }
     }
 
     private func fail(_ reason: String) {
-        if let round { loop.cancel(round.deadline) }
         round = nil
         let replies = exchange(&waiting, with: [])
         for reply in replies { reply(.failure(MetricsUnavailable(reason: reason))) }
