@@ -217,15 +217,14 @@ class KafkaCluster(Cluster):
             broker.prefix = [*machine.prefix, *broker.prefix]
 
 
-class Relay:
-    """The way of one broker to etcd, which can be cut."""
+class Forwarder:
+    """A port that leads to `target`, and can be cut. A change of the target applies to later connections."""
 
-    def __init__(self, etcd, broker):
-        host, port = etcd.store.split("/")[2].split(":")
-        self.target = (host, int(port))
+    def __init__(self, host, port):
+        self.target = (host, port)
         self.listener = socket.create_server((host, 0))
+        self.port = self.listener.getsockname()[1]
         self.is_cut = False
-        broker.settings["martlet.metadata.store"] = etcd.store.replace(f":{port}", f":{self.listener.getsockname()[1]}")
 
     def __enter__(self):
         threading.Thread(target=self.accept, daemon=True).start()
@@ -253,6 +252,15 @@ class Relay:
                 target.sendall(data)
         with contextlib.suppress(OSError):
             target.shutdown(socket.SHUT_RDWR)
+
+
+class Relay(Forwarder):
+    """The way of one broker to etcd."""
+
+    def __init__(self, etcd, broker):
+        host, port = etcd.store.split("/")[2].split(":")
+        super().__init__(host, int(port))
+        broker.settings["martlet.metadata.store"] = etcd.store.replace(f":{port}", f":{self.port}")
 
 
 @contextlib.contextmanager

@@ -53,7 +53,7 @@ final class FailureDetector {
         demoted = Set(others.filter { $0.demotion != nil }.map(\.id))
         links.connect(to: others, listener: context.configuration.interBrokerListener) { peer in
             let link = PeerLink(
-                to: peer, from: context.nodeID, on: loop, resolvers: context.resolvers, securer,
+                to: peer, from: context.nodeID, in: context.identity, on: loop, securer,
                 judged: { [weak self] in self?.handle($0, of: peer) }, doubted: { [weak self] in self?.publishDoubts() }
             )
             link.onSuspiciousReport = { [weak self] in self?.onSuspiciousReport() }

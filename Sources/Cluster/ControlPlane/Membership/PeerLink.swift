@@ -1,3 +1,4 @@
+import MartletBrokerCore
 import MartletBrokerHealth
 import MartletBytes
 import MartletKafkaConnections
@@ -24,6 +25,11 @@ final class PeerLink {
         }
     }
 
+    /// The first request of a connection makes sure that it has reached this broker of this cluster.
+    private enum IdentityCheck {
+        case due, sent, passed
+    }
+
     private static let connectTimeout = Interval.seconds(2)
     /// A connection without a response for this long is replaced. After an outage of the network, TCP may wait minutes before it
     /// sends again.
@@ -45,10 +51,12 @@ final class PeerLink {
     /// The first `poll` since the newest response. Unlike `requestedAt`, it lasts over the loss of a connection.
     private var awaitedSince: MonotonicTime?
     private var hasResponded = false
+    private var identityCheck = IdentityCheck.due
     /// How many connections were lost since the newest response.
     private var losses = 0
     private let loop: EventLoop
-    private let resolvers: BlockingPool
+    /// Nil if this broker does not know its cluster's id yet.
+    private let expectedBroker: BrokerIdentity?
     private let securer: LinkSecurer
     private let clientID: String
     private let judged: (PeerHealth.Judgement) -> Void
@@ -56,7 +64,8 @@ final class PeerLink {
     private var health = PeerHealth()
     /// Whether the broker's process may have ended a moment ago.
     var isInDoubt: Bool { health.isInDoubt }
-    /// Where the last attempt went to. After a loss the name is not resolved again, as that would take time.
+    /// Where the last attempt went to. The first attempt after a loss goes there without a lookup, which would take time. It is also
+    /// used if a lookup fails, since the name of a broker may end with its process.
     private var address: SocketAddress?
     private var attempt: ConnectionAttempt?
     private var connection: SecuredLink?
@@ -72,12 +81,12 @@ final class PeerLink {
     ///   - judged: gets what the connection shows about the broker.
     ///   - doubted: runs when `isInDoubt` has changed.
     init(
-        to peer: Peer, from nodeID: NodeID, on loop: EventLoop, resolvers: BlockingPool, _ securer: LinkSecurer,
+        to peer: Peer, from nodeID: NodeID, in cluster: ClusterIdentity, on loop: EventLoop, _ securer: LinkSecurer,
         judged: @escaping (PeerHealth.Judgement) -> Void, doubted: @escaping () -> Void
     ) {
         self.peer = peer
         self.loop = loop
-        self.resolvers = resolvers
+        expectedBroker = cluster.broker(peer.id)
         self.securer = securer
         self.judged = judged
         self.doubted = doubted
@@ -86,11 +95,9 @@ final class PeerLink {
 
     func open() {
         guard !isClosed else { return }
-        if let address { return connect(to: address) }
-        let host = peer.address
-        loop.run(on: resolvers, job: { (try? host.resolve())?.first }) { [self] found in
-            address = found
-            if let found { connect(to: found) } else { handle(.failed) }
+        HostResolver.shared.resolve(peer.address, on: loop) { [self] resolution in
+            address = (try? resolution.get().first) ?? address
+            if let address { connect(to: address) } else { handle(.failed) }
         }
     }
 
@@ -149,6 +156,7 @@ final class PeerLink {
     private func connectionEnded(_ event: PeerHealth.Event) {
         connection = nil
         requestedAt = nil
+        identityCheck = .due
         handle(event)
     }
 
@@ -156,6 +164,10 @@ final class PeerLink {
         guard let connection else { return }
         requestedAt = loop.now
         var writer = ByteWriter()
+        if let expectedBroker, identityCheck == .due {
+            expectedBroker.writeCheck(clientID: clientID, into: &writer)
+            identityCheck = .sent
+        }
         PeerView.writeRequest(clientID: clientID, into: &writer)
         connection.send(writer)
     }
@@ -167,7 +179,11 @@ final class PeerLink {
         if var wait = reaction.connectAfter {
             if losses > PeerLink.hastyAttempts { wait = max(wait, PeerHealth.shortestWait) }
             if refusal != nil { wait = PeerHealth.longestWait }
-            if wait == .zero { open() } else { loop.schedule(after: wait) { [weak self] in self?.open() } }
+            if wait == .zero, let address {
+                connect(to: address)
+            } else {
+                loop.schedule(after: wait) { [weak self] in self?.open() }
+            }
         }
         if let judgement = reaction.judgement { judged(judgement) }
     }
@@ -177,9 +193,13 @@ extension PeerLink: ClientLinkHandler {
     func linkOpened() { if requestedAt == nil { request() } }
 
     func linkReceived(_ frame: UnsafeMutableRawBufferPointer) {
+        if identityCheck == .sent {
+            identityCheck = .passed
+            // The name has led to another broker, as when pods have exchanged their addresses.
+            if BrokerIdentity.isMismatch(response: UnsafeRawBufferPointer(frame)) { reconnect() }
+            return
+        }
         let response = PeerView(response: UnsafeRawBufferPointer(frame))
-        // The name has led to another broker, as when pods have exchanged their addresses.
-        if let responder = response?.nodeID, responder != peer.id { return reconnect() }
         let requestTime = requestedAt
         requestedAt = nil
         // An error is a sign of life too.

@@ -12,8 +12,7 @@ struct PeerView {
     let endOffset: Int64
     /// The brokers that are not fenced there.
     let unfenced: [NodeID]
-    /// The broker that has responded, and its health. Both are nil for a version of Martlet without format level 3.
-    let nodeID: NodeID?
+    /// Nil for a version of Martlet without format level 3.
     let health: HealthReport?
 
     /// Writes the request, with its length.
@@ -46,7 +45,6 @@ struct PeerView {
         else { return nil }
         endOffset = row.highWatermark
         unfenced = (row.currentVoters + row.observers).map { NodeID($0.replicaId) }
-        nodeID = response.health.map { NodeID($0.nodeId) }
         health = response.health.map(HealthReport.init)
     }
 }

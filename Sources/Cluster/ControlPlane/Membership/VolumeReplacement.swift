@@ -61,7 +61,7 @@ final class VolumeReplacement {
         links.connect(to: image.brokers.values.filter(\.isActive), listener: context.configuration.interBrokerListener)
         {
             PeerLink(
-                to: $0, from: context.nodeID, on: loop, resolvers: context.resolvers, securer, judged: { _ in },
+                to: $0, from: context.nodeID, in: context.identity, on: loop, securer, judged: { _ in },
                 doubted: {})
         }
         for link in links.values { link.poll() }

@@ -29,7 +29,7 @@ package final class BrokerContext: Sendable {
     /// Knows the connections of all listeners, so that the control plane can end them without the shards.
     package let gate = ConnectionGate()
     package let partitions: PartitionEnvironment
-    /// Threads that find the addresses of other brokers. A name server that does not respond blocks no disk thread.
+    /// Threads that salt passwords for the logins of outgoing connections.
     package let resolvers: BlockingPool
     /// A thread for searches whose cost a client chooses, so that nothing else waits for them.
     package let searches: BlockingPool
