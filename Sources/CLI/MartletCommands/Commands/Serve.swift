@@ -24,7 +24,9 @@ func serve(_ options: BrokerOptions, isEphemeral: Bool, readyFile: String?, logF
     _ = ProcessSetup.raiseDescriptorLimit()
     ProcessSetup.block(endingSignals)
     // The sink's thread has to begin with the signals blocked.
-    if isStandardErrorAFile { LogSystem.shared.setSink(try FileLogSink(FileDescriptorSink.standardError)) }
+    let fileSink = isStandardErrorAFile ? try FileLogSink(FileDescriptorSink.standardError) : nil
+    if let fileSink { LogSystem.shared.setSink(fileSink) }
+    defer { fileSink?.flush() }
     if parent == 1 {
         log.warning("the parent is process 1: if the real one has ended already, only a signal stops the broker")
     }

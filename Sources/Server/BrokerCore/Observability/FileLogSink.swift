@@ -11,6 +11,7 @@ import Synchronization
 /// second, and no thread waits again until the writer has caught up. Lines are dropped while 4,096 are waiting.
 package final class FileLogSink: LogSink {
     private static let longestWait = Interval.milliseconds(100)
+    private static let longestFlush = Interval.seconds(2)
 
     private let file: any LogSink
     private let writer: BlockingPool
@@ -22,6 +23,17 @@ package final class FileLogSink: LogSink {
     package init(_ file: any LogSink) throws(SystemError) {
         self.file = file
         writer = try BlockingPool(name: "log", threads: 1, queueCapacity: 4_096)
+    }
+
+    /// Blocks until the waiting lines are written, but for two seconds at most. To be called before the process ends.
+    package func flush() {
+        do {
+            let written = try Rendezvous<Bool>()
+            try writer.submit { written.put(true) }
+            _ = written.wait(within: FileLogSink.longestFlush)
+        } catch {
+            // No descriptor is left, or the file has hung for thousands of lines.
+        }
     }
 
     package func write(_ line: [UInt8]) {
