@@ -26,7 +26,7 @@ public enum Symptom: Int8, Sendable, CaseIterable {
     public func description(measuring measurement: Interval) -> String {
         let time = "\(measurement.milliseconds) ms"
         return switch self {
-        case .unresponsive: "no response for \(time)"
+        case .unresponsive: "a silence of \(time)"
         case .stalledShard: "a shard that is blocked for \(time)"
         case .stalledDisk: "a sync that hangs for \(time)"
         case .slowDisk: "syncs that take \(time)"

@@ -38,7 +38,7 @@ package struct BrokerSymptom: Sendable, Equatable, CustomStringConvertible {
     /// A phrase such as "syncs that take 203 ms".
     package var description: String {
         switch kind {
-        case .unresponsive?: "no response for \(milliseconds) ms"
+        case .unresponsive?: "a silence of \(milliseconds) ms"
         case .stalledShard?: "a shard that is blocked for \(milliseconds) ms"
         case .stalledDisk?: "a sync that hangs for \(milliseconds) ms"
         case .slowDisk?: "syncs that take \(milliseconds) ms"

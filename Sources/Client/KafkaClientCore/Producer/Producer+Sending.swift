@@ -243,7 +243,10 @@ extension Producer {
         guard let state = partitions[sent.partition], let batch = state.queue.inFlight(sent.batchId) else { return }
         var rejected: ProducerBatch?
         if let code = retriableCode(of: error, for: batch) {
-            let wait = state.backoff.next(using: &client.generator)
+            var backoff = state.backoff
+            let wait = backoff.next(using: &client.generator)
+            // The batches in flight fail together. If each counted, one change of the leader would bring the longest wait.
+            if state.queue.inFlight.count == 1 { state.backoff = backoff }
             state.queue.failed(sent.batchId, code, isInDoubt: error.isInDoubt, retryAt: client.loop.now + wait)
         } else if batch.records.count > 1, case .broker(let code) = error.code, blamesContent(code) {
             state.queue.halve(id: sent.batchId, error: code, packing: packing)

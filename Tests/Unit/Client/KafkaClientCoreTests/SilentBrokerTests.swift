@@ -72,6 +72,14 @@ struct SilentBrokerTests {
         #expect(cluster.state.values(second) == ["a", "b", "c", "d"])
     }
 
+    @Test func batchesThatFailTogetherBackOffOnlyOnce() {
+        let producer = startProducer()
+        cluster[2].pause()
+        for value in ["b", "c", "d", "e", "f"] { send(value, to: first, by: producer) }
+        cluster.elect(3, for: first)
+        #expect(cluster.loop.run(limit: .milliseconds(750), until: { cluster.state.values(first).count == 6 }))
+    }
+
     @Test(arguments: [false, true])
     func aProducerWithoutIdempotenceSendsNothingTwiceToTheSilentBroker(doBothMove: Bool) {
         let producer = startProducer { $0.isIdempotent = false }
