@@ -36,7 +36,7 @@ package final class ClusterSession {
         self.pool = pool
         self.terminal = terminal
         self.options = options
-        loop = SocketClientLoop(eventLoop: eventLoop, resolvers: pool, security: options.settings.security)
+        loop = SocketClientLoop(eventLoop: eventLoop, loginPool: pool, security: options.settings.security)
         var configuration = options.clientConfiguration
         configuration.allowAutoTopicCreation = createsTopics
         client = Client(loop: loop, configuration: configuration, seed: .random(in: 0 ... .max))

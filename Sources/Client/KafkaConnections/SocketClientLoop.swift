@@ -4,7 +4,7 @@ import MartletNetworking
 /// An event loop as the event loop of clients.
 public final class SocketClientLoop: ClientLoop {
     private let eventLoop: any EventLoopProtocol
-    private let resolvers: any JobPool
+    private let loginPool: any JobPool
     private let securer: LinkSecurer
     private var timers: [ClientTimer: DeadlineToken] = [:]
     private var nextTimer = 0
@@ -12,11 +12,11 @@ public final class SocketClientLoop: ClientLoop {
     private var endedTick: Int?
     private var endOfTick: [() -> Void] = []
 
-    /// - Parameter resolvers: threads on which passwords are salted.
-    public init(eventLoop: any EventLoopProtocol, resolvers: any JobPool, security: LinkSecurity) {
+    /// - Parameter loginPool: threads on which passwords are salted.
+    public init(eventLoop: any EventLoopProtocol, loginPool: any JobPool, security: LinkSecurity) {
         self.eventLoop = eventLoop
-        self.resolvers = resolvers
-        securer = LinkSecurer(security, on: eventLoop, pool: resolvers)
+        self.loginPool = loginPool
+        securer = LinkSecurer(security, on: eventLoop, pool: loginPool)
         eventLoop.onEndOfTick { [unowned self] in runEndOfTick() }
     }
 
@@ -57,7 +57,7 @@ public final class SocketClientLoop: ClientLoop {
 
     /// This loop, for connections with other settings of security. Unlike this loop, it may be dropped while the event loop runs.
     public func secured(by security: LinkSecurity) -> any ClientLoop {
-        SecuredLoop(base: self, securer: LinkSecurer(security, on: eventLoop, pool: resolvers))
+        SecuredLoop(base: self, securer: LinkSecurer(security, on: eventLoop, pool: loginPool))
     }
 
     fileprivate func connect(

@@ -167,7 +167,7 @@ struct BrokerStartup {
             configuration: configuration, build: build, cluster: cluster, makeEtcdClient: makeEtcdClient,
             makeObjectStore: makeObjectStore,
             status: status, connectionLimit: limits.connections, partitions: partitions,
-            resolvers: try BlockingPool(name: "resolver", threads: 2),
+            loginPool: try BlockingPool(name: "link-login", threads: 2),
             searches: try BlockingPool(name: "search", threads: 1),
             logins: try BlockingPool(name: "login", threads: 1 + ProcessSetup.processorCount / 8, queueCapacity: 512),
             batchWorkers: try BlockingPool(name: "batches", threads: BatchWorkers.threadsPerShard * shardCount),

@@ -18,9 +18,9 @@ final class SiteClient {
         let client: Client
         private var direct: [Int32: BrokerConnection] = [:]
 
-        init(_ shard: EventLoop, _ resolvers: BlockingPool, bootstrap: [Int], seed: UInt64) {
+        init(_ shard: EventLoop, _ loginPool: BlockingPool, bootstrap: [Int], seed: UInt64) {
             eventLoop = shard
-            loop = SocketClientLoop(eventLoop: shard, resolvers: resolvers, security: .plaintext)
+            loop = SocketClientLoop(eventLoop: shard, loginPool: loginPool, security: .plaintext)
             var configuration = ClientConfiguration(
                 bootstrapServers: bootstrap.map { Links.address(of: Int32($0)) }, clientId: "workload")
             (configuration.requestTimeout, configuration.callTimeout) = (.seconds(3), .seconds(5))
@@ -53,9 +53,9 @@ final class SiteClient {
         let process = driver.simulation.makeProcess("client", address: try ClusterMember.address(machine))
         self.process = process
         mailbox = try driver.simulation.run(in: process) {
-            let resolvers = try BlockingPool(name: "resolver", threads: 1)
+            let loginPool = try BlockingPool(name: "link-login", threads: 1)
             return try EventLoop.start(name: "client", receiving: Job.self) { shard, inbox in
-                let links = Links(shard, resolvers, bootstrap: bootstrap, seed: seed)
+                let links = Links(shard, loginPool, bootstrap: bootstrap, seed: seed)
                 inbox.open { $0(links) }
             }
             .mailbox

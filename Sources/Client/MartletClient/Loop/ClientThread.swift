@@ -69,7 +69,7 @@ package final class LoopContext {
     fileprivate init(settings: LoopSettings, eventLoop: PollEventLoop) {
         self.settings = settings
         pollLoop = eventLoop
-        loop = SocketClientLoop(eventLoop: eventLoop, resolvers: ThreadPerJob(), security: settings.security)
+        loop = SocketClientLoop(eventLoop: eventLoop, loginPool: ThreadPerJob(), security: settings.security)
     }
 
     package var eventLoop: any EventLoopProtocol { pollLoop }

@@ -153,7 +153,8 @@ extension ClusterFacts.Node {
 extension BrokerSymptom {
     fileprivate var advice: String {
         switch kind {
-        case .unresponsive?: "check the network between the brokers, and whether its machine is paused or its disk frozen"
+        case .unresponsive?:
+            "check the network between the brokers, and whether its machine is paused or its disk frozen"
         case .stalledShard?: "check its machine for a frozen file system, and for a lack of processor time"
         case .stalledDisk?: "check its disk with dmesg, and the limits of a network volume"
         case .slowDisk?: "check its disk with iostat -x 1 and smartctl, and look for other programs that use it"

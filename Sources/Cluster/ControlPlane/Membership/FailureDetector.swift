@@ -27,7 +27,7 @@ final class FailureDetector {
     /// These are never in doubt. Their partitions have moved already, and one with a blocked shard closes each new connection.
     private var demoted: Set<NodeID> = []
     private var links: [NodeID: PeerLink] = [:]
-    private lazy var securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.resolvers)
+    private lazy var securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.loginPool)
     private let log = Logger(label: "cluster")
 
     /// - Parameters:

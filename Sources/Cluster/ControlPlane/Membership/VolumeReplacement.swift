@@ -45,7 +45,7 @@ final class VolumeReplacement {
         self.context = context
         self.loop = loop
         self.follower = follower
-        securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.resolvers)
+        securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.loginPool)
     }
 
     func wait(completion: @escaping (Outcome) -> Void) {

@@ -30,7 +30,7 @@ package final class BrokerContext: Sendable {
     package let gate = ConnectionGate()
     package let partitions: PartitionEnvironment
     /// Threads that salt passwords for the logins of outgoing connections.
-    package let resolvers: BlockingPool
+    package let loginPool: BlockingPool
     /// A thread for searches whose cost a client chooses, so that nothing else waits for them.
     package let searches: BlockingPool
     /// Threads that check passwords, signatures and tickets.
@@ -48,7 +48,7 @@ package final class BrokerContext: Sendable {
         configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
         makeEtcdClient: EtcdClientMaker?, makeObjectStore: ObjectStoreMaker?, status: BrokerStatus,
         connectionLimit: Int, partitions: PartitionEnvironment,
-        resolvers: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool,
+        loginPool: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool,
         assignors: BlockingPool, metricsWriter: BlockingPool, kerberos: [KerberosAuthority]
     ) {
         self.makeEtcdClient = makeEtcdClient
@@ -60,7 +60,7 @@ package final class BrokerContext: Sendable {
         self.status = status
         self.connectionLimit = connectionLimit
         self.partitions = partitions
-        self.resolvers = resolvers
+        self.loginPool = loginPool
         self.searches = searches
         self.logins = logins
         self.batchWorkers = batchWorkers

@@ -41,6 +41,6 @@ package struct InterBrokerSecurity: Sendable {
 extension SocketClientLoop {
     /// For connections to the other brokers.
     package convenience init(_ loop: EventLoop, context: BrokerContext) {
-        self.init(eventLoop: loop, resolvers: context.resolvers, security: context.interBroker.links)
+        self.init(eventLoop: loop, loginPool: context.loginPool, security: context.interBroker.links)
     }
 }

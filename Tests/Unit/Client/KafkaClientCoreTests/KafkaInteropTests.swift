@@ -23,7 +23,7 @@ import Testing
             self.eventLoop = eventLoop
             let endpoint = BrokerAddress(host: "localhost", port: kafka.port)
             client = Client(
-                loop: SocketClientLoop(eventLoop: eventLoop, resolvers: pool, security: .plaintext),
+                loop: SocketClientLoop(eventLoop: eventLoop, loginPool: pool, security: .plaintext),
                 configuration: ClientConfiguration(bootstrapServers: [endpoint], clientId: "interop"), seed: 1)
         }
 
@@ -69,7 +69,7 @@ import Testing
 
     private func run(_ body: (Session) -> Void) throws {
         let kafka = try ReferenceKafka.shared()
-        let pool = try BlockingPool(name: "resolver", threads: 1)
+        let pool = try BlockingPool(name: "link-login", threads: 1)
         var session: Session?
         try EventLoop.run { eventLoop in
             let opened = Session(eventLoop, kafka, pool)

@@ -50,9 +50,9 @@ final class ClusterClient {
             "client", address: try #require(SocketAddress("10.0.1.1", port: 0)))
         self.process = process
         mailbox = try cluster.simulation.run(in: process) {
-            let pool = try BlockingPool(name: "resolver", threads: 1)
+            let pool = try BlockingPool(name: "link-login", threads: 1)
             return try EventLoop.start(name: "client", receiving: Job.self) { shard, inbox in
-                let links = Links(SocketClientLoop(eventLoop: shard, resolvers: pool, security: .plaintext))
+                let links = Links(SocketClientLoop(eventLoop: shard, loginPool: pool, security: .plaintext))
                 inbox.open { $0(links) }
             }
             .mailbox

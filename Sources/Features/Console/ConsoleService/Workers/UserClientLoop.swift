@@ -58,7 +58,7 @@ final class UserClientLoop: ClientLoop {
             var options = ConnectionOptions()
             options.maximumFrameSize = maximumFrameSize
             try worker.loop.adopt(near, options: options) { connection in
-                let securer = LinkSecurer(.plaintext, on: worker.loop, pool: worker.context.resolvers)
+                let securer = LinkSecurer(.plaintext, on: worker.loop, pool: worker.context.loginPool)
                 let base = SecuredLink(connection, securer, host: "localhost", handler: link)
                 link.base = base
                 return FrameForwarder(to: base)

@@ -89,7 +89,7 @@ import Testing
         }
 
         let image = try ReplicaFetcherManagerTests.image(at: [BrokerAddress(host: "127.0.0.1", port: port)])
-        let pool = try BlockingPool(name: "resolver", threads: 1)
+        let pool = try BlockingPool(name: "link-login", threads: 1)
         let (before, after, other) = (try Rendezvous<[Int64]>(), try Rendezvous<[Int64]>(), try Rendezvous<[Int64]>())
         let (follower, partitions) = try EventLoop.start(name: "follower", receiving: Int32.self) { loop, inbox in
             var plan = FetchPlan.Settings()
@@ -97,7 +97,7 @@ import Testing
             plan.maximumWait = .seconds(3_600)
             let manager = ReplicaFetcherManager(
                 ReplicaFetcher.Environment(
-                    loop: SocketClientLoop(eventLoop: loop, resolvers: pool, security: .plaintext),
+                    loop: SocketClientLoop(eventLoop: loop, loginPool: pool, security: .plaintext),
                     cluster: ClusterIdentity(), node: 9, plan: plan,
                     requestTimeout: .seconds(20)),
                 listeners: InterBrokerListeners(chosen: nil, own: ["BROKERS"]))

@@ -103,9 +103,9 @@ import Testing
     ) throws -> SimulatedProcess {
         let client = simulation.makeProcess("client", address: try #require(SocketAddress("10.0.1.\(broker)", port: 0)))
         _ = try simulation.run(in: client) {
-            let pool = try BlockingPool(name: "resolver", threads: 1)
+            let pool = try BlockingPool(name: "link-login", threads: 1)
             return try EventLoop.start(name: "client") { shard in
-                let loop = SocketClientLoop(eventLoop: shard, resolvers: pool, security: .plaintext)
+                let loop = SocketClientLoop(eventLoop: shard, loginPool: pool, security: .plaintext)
                 let connection = BrokerConnection(
                     endpoint: BrokerAddress(host: "10.0.0.\(broker)", port: 9092), loop: loop,
                     configuration: .init(clientId: "producer"), seed: 1)
