@@ -121,14 +121,15 @@ public struct DemotionPolicy: Sendable {
             return demoting(sick, settings: settings, now: now)
         }
         guard settings.isEnabled else { return .endDemotion(demoted) }
+        // The demoted broker cannot judge its own recovery. While it is paused or cut off, it does not hear the accusations.
+        guard demoted != nodeID else { return nil }
         guard let history = histories[demoted], history.demotion == demotion, let wait = demotion.evidence?.wait
         else { return nil }
         let mayGiveWay = !image.isActive(demoted) || now - history.accusedAt >= DemotionPolicy.recoveryPeriod
         if mayGiveWay || PlantedBug.severalBrokersDemoted.isOn, let sick = accusedByMajority(in: image) {
             return demoting(sick, settings: settings, now: now)
         }
-        // A broker that is cut off would not hear what the others say of it.
-        return demoted != nodeID && now - history.troubledAt >= wait ? .endDemotion(demoted) : nil
+        return now - history.troubledAt >= wait ? .endDemotion(demoted) : nil
     }
 
     private func accusedByMajority(in image: ClusterImage) -> NodeID? {

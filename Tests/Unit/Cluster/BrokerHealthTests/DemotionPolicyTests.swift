@@ -135,6 +135,14 @@ private struct Observer {
         #expect(observer.demoted == 2)
     }
 
+    /// It may have been paused whenever the others accused it.
+    @Test func aDemotedBrokerDoesNotGiveWayByItself() throws {
+        var observer = try Observer()
+        try observer.run(for: 200, [1: [], 2: [1], 3: [1]])
+        try observer.run(for: 60_000, [1: [2], 3: [2]])
+        #expect(observer.demoted == 1)
+    }
+
     @Test func turningItOffEndsTheDemotion() throws {
         var observer = try Observer()
         try observer.run(for: 200, thirdIsSick)
