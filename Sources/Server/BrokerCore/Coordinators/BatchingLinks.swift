@@ -34,6 +34,8 @@ package final class BatchingLinks<Request: BatchedRequest> {
     private let connections: PeerConnections
     /// The rows that have not been sent yet. No queue is empty.
     private var queues: [NodeID: Deque<QueuedRow>] = [:]
+    /// The brokers that were demoted at the last change.
+    private var demoted: Set<NodeID> = []
 
     /// - Parameter purpose: a word for the client id.
     package init(view: ClusterView, writer: PartitionWriter, purpose: String) {
@@ -59,9 +61,17 @@ package final class BatchingLinks<Request: BatchedRequest> {
     }
 
     /// Gives up the requests to brokers whose registrations have ended, without waiting for their responses.
+    ///
+    /// It does the same once for a broker that has just been demoted. That one may be silent, and others lead its partitions now.
     package func brokersChanged() {
         connections.update(view.image)
         failUnsendableRows()
+        let known = demoted
+        demoted = Set(view.image.brokers.values.filter { $0.demotion != nil }.map(\.id))
+        for broker in demoted.subtracting(known).sorted() {
+            failQueuedRows(for: broker)
+            connections.disconnect(from: broker)
+        }
     }
 
     package func end() {
@@ -71,9 +81,13 @@ package final class BatchingLinks<Request: BatchedRequest> {
 
     private func failUnsendableRows() {
         for broker in queues.keys.sorted() where !connections.canConnect(to: view.image.brokers[broker]) {
-            let unsent = queues.removeValue(forKey: broker) ?? []
-            for queued in unsent { queued.completion(nil) }
+            failQueuedRows(for: broker)
         }
+    }
+
+    private func failQueuedRows(for broker: NodeID) {
+        let unsent = queues.removeValue(forKey: broker) ?? []
+        for queued in unsent { queued.completion(nil) }
     }
 
     private func flush(to broker: NodeID) {

@@ -80,10 +80,12 @@ package final class PeerConnections {
             guard let peer = peers[id], peer.registration != usableRegistration(of: broker) else { continue }
             // The backup learns of registrations from the controller, which may be ahead of this image.
             if let broker, broker.epoch < peer.registration.epoch { continue }
-            peers[id] = nil
-            peer.shut()
+            disconnect(from: id)
         }
     }
+
+    /// Closes the connections to a broker. The completions of their requests run in this call.
+    func disconnect(from broker: NodeID) { peers.removeValue(forKey: broker)?.shut() }
 
     /// Closes all connections, and opens no more.
     package func end() {
