@@ -39,6 +39,12 @@ public enum InSyncOutcome: Sendable, Equatable {
 extension Controller {
     /// Removes a broker from the in-sync replicas of partitions whose disk it cannot use, and elects other leaders.
     /// Nothing changes where no other active broker is in sync.
+    ///
+    /// The leader epoch rises even if the leader stays, so that the broker has to fetch before it rejoins. Otherwise:
+    ///
+    /// 1. The broker leaves. The high watermark stands still, because the partition is idle or below its minimum.
+    /// 2. The broker's last fetch has reached it, so the leader adds the broker again.
+    /// 3. The disk is still unusable, and the broker leaves again. This repeats every second.
     public func leaveInSyncReplicas(
         _ id: NodeID, of partitions: [(topicID: UUID, partition: Int32)]
     ) -> ControllerResult<Void> {
@@ -55,7 +61,8 @@ extension Controller {
                 var change = PartitionChange(state)
                 change.removeInSync(id)
                 if mayLack { change.unreliable = id }
-                guard let next = change.conclude(rules) else { continue }
+                guard var next = change.conclude(rules) else { continue }
+                next.leaderEpoch = state.leaderEpoch.next
                 records.append(.partition(PartitionRecord(topicId: topicID, partition: row.partition, state: next)))
             }
         }
