@@ -6,7 +6,7 @@ import urllib.request
 
 import pytest
 
-from testkit import gray_failures, networks, replicated_topic
+from testkit import cli, gray_failures, networks, replicated_topic
 from testkit.clients import Confluent, Writer
 from testkit.clusters import Cluster
 from testkit.reserved_ports import reserve_port
@@ -120,3 +120,14 @@ def test_the_brokers_that_remain_in_sync_reach_each_other(tmp_path, request, unr
                 assert in_sync in ([[2, 3]] if len(unreachable) == 2 else [[2, 3], [1, 2]])
                 writer.goes_on()
             cluster.heal()
+
+
+@pytest.mark.nightly
+def test_the_backup_does_not_wait_for_a_demoted_broker(tmp_path, request):
+    (tmp_path / "bucket/.martlet-store").mkdir(parents=True)
+    with networks.Network() as network:
+        cluster = Cluster(tmp_path, SETTINGS | {"martlet.remote.url": f"file://{tmp_path}/bucket"}, network)
+        with running(cluster, request), gray_failures.cut_from(cluster.machines[0], cluster.machines[1:]):
+            wait_for_partition(cluster.brokers[1], leader=2, in_sync=[2, 3])
+            # The command fails unless its restore point is complete.
+            cli.call(cluster.brokers[1], "remote", "checkpoint")

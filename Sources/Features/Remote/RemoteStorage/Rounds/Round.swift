@@ -88,11 +88,18 @@ final class Round {
             controller.beginRound(in: storeID, points: points, fence: fence, token: token)
         } then: { [self] image in
             number = (image.remote.store?.round ?? 0) + 1
-            // For a broker that is alone, other registrations remain from an earlier `node.id`.
-            let brokers = image.brokers.values.filter { image.isShared ? !$0.isFenced : $0.id == driver.nodeID }
-            participants = brokers.sorted { $0.id < $1.id }
+            participants = image.brokers.values.filter { takesPart($0, in: image) }.sorted { $0.id < $1.id }
             compareIfNeeded(image) { [self] in takeCut(formatLevel: image.formatLevel) }
         }
+    }
+
+    private func takesPart(_ broker: BrokerImage, in image: ClusterImage) -> Bool {
+        // For a broker that is alone, other registrations remain from an earlier `node.id`.
+        guard image.isShared else { return broker.id == driver.nodeID }
+        guard !broker.isFenced else { return false }
+        guard broker.demotion != nil else { return true }
+        // A demoted broker may never respond, and has no part in the cut unless it leads.
+        return image.topics.all.contains { $0.partitions.contains { $0.leader == broker.id } }
     }
 
     /// A bucket that lacks the newest point may have been set back in time.
