@@ -62,7 +62,7 @@ public final class DiskScheduler {
             let queue = own.writeAhead.map { WriteAheadQueue($0, scheduler: self) }
             let buffers = BufferedLogs(budget: limits.bufferBytes / threads.count)
             directories.append(
-                DirectoryState(syncThread: own.sync.mailbox, pool: own.writers, writeAhead: queue, buffers: buffers))
+                DirectoryState(syncThread: own.sync.mailbox, pool: own.appenders, writeAhead: queue, buffers: buffers))
         }
         outcomes = shard.makeMailbox(of: SyncOutcome.self) { [unowned self] in roundEnded($0) }
     }

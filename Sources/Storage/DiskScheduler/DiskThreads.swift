@@ -8,7 +8,9 @@ public import MartletRuntime
 public struct DiskThreads: Sendable {
     let sync: SyncThread
     let writeAhead: WriteAheadThread?
-    /// For jobs that change files.
+    /// For the writes of batches, which must not wait behind long jobs such as the recovery of logs.
+    let appenders: BlockingPool
+    /// For other jobs that change files.
     public let writers: BlockingPool
     /// For jobs that only read. A frozen file system holds all writers, but can still be read.
     public let readers: BlockingPool
@@ -22,6 +24,7 @@ public struct DiskThreads: Sendable {
     public init(
         index: Int, directory: LogDirectory, volume: any Volume, writeAheadBytes: Int
     ) throws(SystemError) {
+        appenders = try BlockingPool(name: "append-\(index)")
         writers = try BlockingPool(name: "write-\(index)")
         readers = try BlockingPool(name: "read-\(index)")
         let sync = try SyncThread(directory: index, on: volume)
@@ -42,6 +45,7 @@ public struct DiskThreads: Sendable {
     public func stop() {
         writeAhead?.stop()
         sync.stop()
+        appenders.shutDown()
         writers.shutDown()
         readers.shutDown()
     }
