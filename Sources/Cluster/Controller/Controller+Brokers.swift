@@ -202,7 +202,7 @@ private struct ReplicaPlaces {
 }
 
 extension PartitionState {
-    fileprivate func directory(of id: NodeID) -> UUID {
+    func directory(of id: NodeID) -> UUID {
         guard let index = replicas.firstIndex(of: id), directories.indices.contains(index) else { return .zero }
         return directories[index]
     }

@@ -68,6 +68,7 @@ extension Controller {
                         + "an unclean leader election.")
             }
         }
+        partition.keepCopiesOfSingleReplica()
         guard let next = partition.conclude(rules) else { return [] }
         let key = TopicIDPartition(topicID: topic.id, partition: wanted.partitionIndex)
         return records(changing: key, from: partition.before, to: next)
@@ -133,6 +134,21 @@ extension PartitionChange {
         state.addingReplicas = []
         state.removingReplicas = []
         return !state.inSyncReplicas.isEmpty || !state.eligibleLeaderReplicas.isEmpty
+    }
+
+    /// Lets the complete copies that a cancelled or changed reassignment has made of a single replica leave as those of any
+    /// other reassignment do: only when a good copy stays. Otherwise:
+    ///
+    /// 1. A partition moves from broker 1 to brokers 2 and 3, and broker 2 gets in sync.
+    /// 2. The disk of broker 1 damages an old record.
+    /// 3. The move is cancelled, and broker 2 deletes the only intact copy.
+    fileprivate mutating func keepCopiesOfSingleReplica() {
+        let original = before.replicas.filter { !before.addingReplicas.contains($0) }
+        guard original.count == 1, original.allSatisfy(state.inSyncReplicas.contains) else { return }
+        let dropped = before.inSyncReplicas.filter { !state.replicas.contains($0) }
+        setReplicas(state.replicas + dropped, directory: before.directory)
+        state.inSyncReplicas += dropped
+        state.removingReplicas += dropped
     }
 }
 

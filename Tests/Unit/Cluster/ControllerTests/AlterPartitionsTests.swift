@@ -119,6 +119,17 @@ import Testing
         #expect(cluster.image.topics["t"]?.partitions[0].replicas == [3, 2])
     }
 
+    @Test(arguments: [nil, [1]] as [[NodeID]?])
+    func theCopyOfASingleReplicaStaysUntilThatOneIsVerified(target: [NodeID]?) throws {
+        var cluster = try cluster([1])
+        _ = try cluster.reassign("t", to: [2, 3])
+        _ = try cluster.alterInSync("t", to: [1, 2])
+        #expect(try cluster.reassign("t", to: target) == ErrorCode.none)
+        #expect(cluster.summary("t") == "leader 1 in sync 1,2 removing 2")
+        try cluster.verifyReplica(of: "t")
+        #expect(cluster.image.topics["t"]?.partitions[0].replicas == [1])
+    }
+
     /// Only the new replicas are in sync, so a return would lose records.
     @Test func aReassignmentWithoutAWayBackIsNotCancelled() throws {
         var cluster = try cluster()
