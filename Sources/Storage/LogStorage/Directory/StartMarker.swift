@@ -1,9 +1,12 @@
 import MartletFiles
+import MartletRecords
 
 /// An empty file in a partition's directory, whose name says where the log starts.
 ///
 /// It is stored before a segment is deleted, so recovery can tell a deleted segment from a lost one. The checkpoints of the log
 /// directory have the same offsets, but they are written later, and need space that a full disk does not have.
+///
+/// The name ends with a CRC-32C of its offsets. Otherwise one damaged digit would raise the start, and all replicas would follow.
 struct StartMarker: Sendable, Equatable {
     /// A log that starts at offset 0 has no file.
     static let zero = StartMarker(localStartOffset: 0, deletedOffset: 0)
@@ -14,13 +17,15 @@ struct StartMarker: Sendable, Equatable {
     let deletedOffset: Int64
 
     private var name: String {
-        "\(LogFiles.digits(localStartOffset))-\(LogFiles.digits(deletedOffset))\(LogFiles.startSuffix)"
+        let offsets = "\(LogFiles.digits(localStartOffset))-\(LogFiles.digits(deletedOffset))"
+        let checksum = Array(offsets.utf8).withUnsafeBytes { CRC32C.of($0) }
+        return "\(offsets)-\(checksum)\(LogFiles.startSuffix)"
     }
 
-    /// Returns nil for the name of any other file.
+    /// Returns nil for the name of any other file, and for a damaged one.
     static func parse(_ name: String) -> StartMarker? {
         guard name.hasSuffix(LogFiles.startSuffix) else { return nil }
-        let offsets = name.dropLast(LogFiles.startSuffix.count).split(separator: "-").compactMap { Int64($0) }
+        let offsets = name.split(separator: "-").prefix(2).compactMap { Int64($0) }
         guard offsets.count == 2, offsets[1] <= offsets[0], offsets[0] < OffsetCheckpoint.offsetLimit else {
             return nil
         }

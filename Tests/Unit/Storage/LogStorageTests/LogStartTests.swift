@@ -58,6 +58,17 @@ struct LogStartTests {
         #expect(harness.log.logStartOffset == 25)
     }
 
+    @Test func aStartMarkerWithADamagedNameIsNotBelieved() throws {
+        harness.log.deleteRecords(before: 25)
+        try harness.log.syncDue(now: harness.now)
+        let marker = try #require(try harness.names(".start").first)
+        let damaged = marker.replacing("025-", with: "035-", maxReplacements: 1)
+        #expect(damaged != marker)
+        try harness.fileSystem.rename(harness.path(marker), to: harness.path(damaged))
+        try harness.reopen(cleanly: false, recoveryPoint: 60, logStartOffset: 25)
+        #expect(harness.log.logStartOffset == 25)
+    }
+
     @Test func aStartInTheActiveSegmentTakesTheSegmentsBeforeItAlong() throws {
         try harness.reopen(cleanly: false, recoveryPoint: 0, logStartOffset: 60)
         #expect(harness.log.logStartOffset == 60 && harness.log.logEndOffset == 60)
