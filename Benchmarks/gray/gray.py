@@ -1,7 +1,7 @@
 """What one sick broker costs its clients, beside Apache Kafka if KAFKA_HOME names one. It needs root.
 
-Three brokers have default settings, three replicas and min.insync.replicas=2. Each fault gets a new cluster. Broker 3
-is the sick one. It leads one partition of each topic, follows two, and coordinates every group.
+Three brokers have default settings, three replicas and min.insync.replicas=2. Broker 3 is the sick one. It leads one
+partition of each topic, follows two, and coordinates every group. Its data is on a loop device.
 
 cut             it reaches clients and etcd, but no other broker
 slow-disk       its syncs take 200 ms longer
@@ -14,7 +14,7 @@ none            no fault: here and in the next two, nothing may move
 all-disks-slow  the syncs of all brokers take 200 ms longer
 distant         it is 100 ms away, so a round trip takes 200 ms longer
 
-Kafka does not sync by default. For the faults of syncs it therefore has log.flush.interval.messages=1.
+Kafka does not sync by default. For the faults of syncs its topics therefore have flush.messages=1.
 
 All clients run at once, with acks=all. Each library runs twice: with its default time-outs, and "tuned" as in
 docs/operate/CLIENT-TIMEOUTS.md. The probe has no library, and sends each request to the current leader.
@@ -44,7 +44,7 @@ from benchkit.servers import new_folder
 from cluster.clusters_compared import Compared
 from gray.demotion import count_demotions
 from gray.observers import LOOK_SECONDS, TopicWatcher, repeating
-from gray.writers import PARTITIONS, PROBE_TOPIC, PYTHON_CLIENT, LibraryWriter, MartletWriter, Probe
+from gray.writers import PARTITIONS, PYTHON_CLIENT, LibraryWriter, MartletWriter, Probe
 from testkit import gray_failures
 from testkit.brokers import KAFKA_HOME
 from testkit.networks import Network
@@ -67,76 +67,46 @@ TUNED = {
         "socket.connection.setup.timeout.max.ms": 3_000,
     },
     "librdkafka": {"socket.timeout.ms": 3_000, "socket.connection.setup.timeout.ms": 1_000},
-    "kafka-python": {"request_timeout_ms": 3_000},
+    "kafka-python": {"request_timeout_ms": 3_000, "socket_connection_setup_timeout_ms": 1_000},
 }
 
 
-# Each fault prepares a cluster that has not started. It returns a context during which the fault lasts.
+class Testbed:
+    """A running cluster that is prepared for every fault. It lasts until `stack` ends."""
+
+    def __init__(self, system, network, stack):
+        folder = stack.enter_context(new_folder())
+        self.cluster = Compared(folder, system, {"min.insync.replicas": 2}, network)
+        self.sick_broker = self.cluster.brokers[SICK_NODE - 1]
+        *self.healthy_machines, self.sick_machine = self.cluster.machines
+        self.disks = [gray_failures.SickDisk(broker) for broker in self.cluster.brokers]
+        self.volume = stack.enter_context(Volume(folder / "volume"))
+        # Kafka's directory exists already, since it has been formatted.
+        self.sick_broker.data.mkdir(exist_ok=True)
+        self.sick_broker.data.symlink_to(shutil.move(self.sick_broker.data, self.volume.path))
+        stack.enter_context(self.cluster)
 
 
-def cut(cluster, _stack):
-    return gray_failures.cut_from(cluster.machines[2], cluster.machines[:2])
+@contextlib.contextmanager
+def all_slow(disks):
+    with contextlib.ExitStack() as stack:
+        for disk in disks:
+            stack.enter_context(disk.slow())
+        yield
 
 
-def slow_disk(cluster, _stack):
-    return gray_failures.SickDisk(cluster.brokers[2]).slow()
-
-
-def stutter(cluster, _stack):
-    return gray_failures.stuttering(cluster.brokers[2])
-
-
-def frozen(cluster, stack):
-    volume = stack.enter_context(Volume(cluster.directory.parent / "volume"))
-    data = cluster.brokers[2].data
-    # Kafka's directory exists already, since it has been formatted.
-    data.mkdir(exist_ok=True)
-    data.symlink_to(shutil.move(data, volume.path))
-    return volume.frozen()
-
-
-def hung_disk(cluster, _stack):
-    return gray_failures.SickDisk(cluster.brokers[2]).hung()
-
-
-def paused(cluster, _stack):
-    return gray_failures.paused(cluster.brokers[2])
-
-
-def broken_link(cluster, _stack):
-    return gray_failures.cut_from(cluster.machines[2], cluster.machines[:1])
-
-
-def none(_cluster, _stack):
-    return contextlib.nullcontext()
-
-
-def all_disks_slow(cluster, _stack):
-    first, second, third = map(gray_failures.SickDisk, cluster.brokers)
-
-    @contextlib.contextmanager
-    def fault():
-        with first.slow(), second.slow(), third.slow():
-            yield
-
-    return fault()
-
-
-def distant(cluster, _stack):
-    return gray_failures.distant(cluster.machines[2], round_trip_seconds=0.2)
-
-
+# Each returns a context during which the fault lasts.
 FAULTS = {
-    "cut": cut,
-    "slow-disk": slow_disk,
-    "stutter": stutter,
-    "frozen": frozen,
-    "hung-disk": hung_disk,
-    "paused": paused,
-    "broken-link": broken_link,
-    "none": none,
-    "all-disks-slow": all_disks_slow,
-    "distant": distant,
+    "cut": lambda testbed: gray_failures.cut_from(testbed.sick_machine, testbed.healthy_machines),
+    "slow-disk": lambda testbed: testbed.disks[SICK_NODE - 1].slow(),
+    "stutter": lambda testbed: gray_failures.stuttering(testbed.sick_broker),
+    "frozen": lambda testbed: testbed.volume.frozen(),
+    "hung-disk": lambda testbed: testbed.disks[SICK_NODE - 1].hung(),
+    "paused": lambda testbed: gray_failures.paused(testbed.sick_broker),
+    "broken-link": lambda testbed: gray_failures.cut_from(testbed.sick_machine, testbed.healthy_machines[:1]),
+    "none": lambda testbed: contextlib.nullcontext(),
+    "all-disks-slow": lambda testbed: all_slow(testbed.disks),
+    "distant": lambda testbed: gray_failures.distant(testbed.sick_machine, round_trip_seconds=0.2),
 }
 FAULTS_OF_SYNCS = {"slow-disk", "hung-disk", "all-disks-slow"}
 
@@ -210,11 +180,13 @@ def print_clients(writers, period):
         )
 
 
-def make_writers(cluster, commands):
-    writers = [Probe(cluster), MartletWriter(cluster)]
+def make_writers(cluster, prefix, commands):
+    """The probe is the first. Their topics begin with `prefix`."""
+    probe = Probe(cluster, prefix)
+    writers = [probe, MartletWriter(cluster, prefix)]
     for library, command in commands.items():
-        writers.append(LibraryWriter(cluster, library, command, {}, SICK_NODE))
-        writers.append(LibraryWriter(cluster, f"{library}-tuned", command, TUNED[library], SICK_NODE))
+        for name, settings in (library, {}), (f"{library}-tuned", TUNED[library]):
+            writers.append(LibraryWriter(cluster, prefix, name, command, settings, probe.topic, SICK_NODE))
     return writers
 
 
@@ -247,26 +219,23 @@ def keep_logs(cluster, writers, folder):
             (folder / f"{writer.name}.log").write_text("\n".join(writer.program.lines))
 
 
-def measure(system, name, network, commands, options):
-    settings = {"min.insync.replicas": 2}
-    if system == "Kafka" and name in FAULTS_OF_SYNCS:
-        settings["log.flush.interval.messages"] = 1
-    with new_folder() as folder, contextlib.ExitStack() as stack:
-        cluster = Compared(folder, system, settings, network)
-        fault = FAULTS[name](cluster, stack)
-        stack.enter_context(cluster)
-        writers = make_writers(cluster, commands)
+def measure(testbed, name, commands, options):
+    cluster = testbed.cluster
+    system = cluster.name
+    writers = make_writers(cluster, name, commands)
+    with contextlib.ExitStack() as stack:
         if options.logs:
             stack.callback(keep_logs, cluster, writers, options.logs / system / name)
+        topic_settings = {"flush.messages": 1} if system == "Kafka" and name in FAULTS_OF_SYNCS else {}
         for writer in writers:
-            cluster.create(writer.topic, PARTITIONS)
-        # Broker 2 has no part in any fault but all-disks-slow. The leaders of all topics move together.
-        watcher = TopicWatcher(cluster.brokers[1], PROBE_TOPIC)
+            cluster.create(writer.topic, PARTITIONS, topic_settings)
+        # Broker 2 has no part in any fault but all-disks-slow.
+        watcher = TopicWatcher(cluster.brokers[1], writers[0].topic)
         stack.enter_context(repeating(watcher.look, LOOK_SECONDS))
         with contextlib.ExitStack() as writing:
             for writer in writers:
                 writing.enter_context(writer.start(watcher, stack))
-            period = apply(fault, writers, options)
+            period = apply(FAULTS[name](testbed), writers, options)
         began = time.strftime("%T", time.gmtime(time.time() - time.monotonic() + period.start))
         print(
             f"\n{system}, {name}, from {began} UTC for {period.end - period.start:.0f} s, load {os.getloadavg()[0]:.1f}"
@@ -275,6 +244,22 @@ def measure(system, name, network, commands, options):
         for writer in writers:
             writer.finish()
         print_clients(writers, period)
+
+
+def measure_martlet(network, commands, options):
+    """A cluster remembers that it has demoted a broker, so each fault gets a new one."""
+    for name in options.measurements:
+        with contextlib.ExitStack() as stack:
+            measure(Testbed("Martlet", network, stack), name, commands, options)
+
+
+def measure_kafka(network, commands, options):
+    """Kafka takes long to start, so one cluster suffers all faults."""
+    with contextlib.ExitStack() as stack:
+        testbed = Testbed("Kafka", network, stack)
+        for name in options.measurements:
+            measure(testbed, name, commands, options)
+            testbed.cluster.settle("__consumer_offsets")
 
 
 def add_options(parser):
@@ -294,7 +279,6 @@ def main(options):
     if os.geteuid() != 0:
         skip("only root can make networks and freeze file systems")
     os.environ["KAFKA_OPTS"] = QUICK_JVM
-    systems = ([] if options.without_martlet else ["Martlet"]) + ([] if options.without_kafka else ["Kafka"])
     with new_folder() as folder:
         commands = {library: [*PYTHON_CLIENT, library] for library in options.libraries if library != "java"}
         if "java" in options.libraries and KAFKA_HOME:
@@ -303,8 +287,9 @@ def main(options):
             )
         try:
             with Network() as network:
-                for system in systems:
-                    for name in options.measurements:
-                        measure(system, name, network, commands, options)
+                if not options.without_martlet:
+                    measure_martlet(network, commands, options)
+                if not options.without_kafka:
+                    measure_kafka(network, commands, options)
         except pytest.skip.Exception as reason:
             skip(reason)

@@ -15,9 +15,11 @@ import os
 import sys
 import threading
 import time
+from functools import partial
 
 import confluent_kafka
 import kafka
+from kafka.net.compat import KafkaNetClient
 
 PARTITIONS = 3
 
@@ -62,6 +64,9 @@ class Librdkafka:
 class KafkaPython:
     def __init__(self, address, group, source_topic, settings):
         settings = {"bootstrap_servers": address, **settings}
+        # The producer and the consumer refuse this setting, although their network client has it.
+        if setup_timeout := settings.pop("socket_connection_setup_timeout_ms", None):
+            settings["kafka_client"] = partial(KafkaNetClient, socket_connection_setup_timeout_ms=setup_timeout)
         self.producer = kafka.KafkaProducer(**settings)
         self.consumer = kafka.KafkaConsumer(source_topic, group_id=group, enable_auto_commit=False, **settings)
 

@@ -21,18 +21,16 @@ from testkit.waiting import wait_until
 PARTITIONS = 3
 # Each client sends one record to each partition in so many seconds. No pause can be shorter.
 SEND_SECONDS = 0.2
-# The consumers read this topic, so their pauses do not include those of their library's producer.
-PROBE_TOPIC = "probe"
 PYTHON_CLIENT = [sys.executable, "-P", Path(__file__).with_name("python_client.py")]
 
 
 class Writer:
     """Record `number` belongs to partition `number % PARTITIONS`. All times are of the monotonic clock."""
 
-    def __init__(self, cluster, name):
+    def __init__(self, cluster, prefix, name):
         self.cluster = cluster
         self.name = name
-        self.topic = name
+        self.topic = f"{prefix}-{name}"
         self.program = None
         # The time of each record, by its number.
         self.sent = {}
@@ -79,8 +77,8 @@ class Writer:
 class Probe(Writer):
     """Sends single requests to whichever broker leads, and never repeats one. It shows the cluster's own pause."""
 
-    def __init__(self, cluster):
-        super().__init__(cluster, PROBE_TOPIC)
+    def __init__(self, cluster, prefix):
+        super().__init__(cluster, prefix, "probe")
         self.numbers = [itertools.count(partition, PARTITIONS) for partition in range(PARTITIONS)]
 
     def start(self, watcher, _stack):
@@ -116,10 +114,15 @@ class PipedWriter(Writer):
 
 
 class LibraryWriter(PipedWriter):
-    """A producer and a consumer in python_client.py or JavaClient.java. `coordinator` is the id of a broker."""
+    """A producer and a consumer in python_client.py or JavaClient.java.
 
-    def __init__(self, cluster, name, command, settings, coordinator):
-        super().__init__(cluster, name)
+    The consumer reads `source_topic`, so its pauses do not include those of this producer. Its group has the broker
+    with the id `coordinator`.
+    """
+
+    def __init__(self, cluster, prefix, name, command, settings, source_topic, coordinator):
+        super().__init__(cluster, prefix, name)
+        self.source_topic = source_topic
         self.command = command
         self.settings = settings
         self.coordinator = coordinator
@@ -128,9 +131,8 @@ class LibraryWriter(PipedWriter):
 
     def start(self, _watcher, stack):
         assignments = [f"{key}={value}" for key, value in self.settings.items()]
-        return self.run(
-            [*self.command, self.cluster.address, self.topic, self.group(), PROBE_TOPIC, *assignments], stack
-        )
+        arguments = [self.cluster.address, self.topic, self.group(), self.source_topic, *assignments]
+        return self.run([*self.command, *arguments], stack)
 
     def group(self):
         """Finds the name of a group that has the wanted coordinator."""
@@ -140,7 +142,7 @@ class LibraryWriter(PipedWriter):
             response = caller.call("FindCoordinator", 2, key=group, keyType=0)
             return response and response["errorCode"] == 0 and response["nodeId"]
 
-        groups = (f"{self.name}-{number}" for number in itertools.count())
+        groups = (f"{self.topic}-{number}" for number in itertools.count())
         return next(group for group in groups if wait_until(lambda: find(group), 300) == self.coordinator)
 
     def line(self, number):
@@ -173,8 +175,8 @@ class MartletWriter(PipedWriter):
     A record counts as acknowledged when the leader's end offset has passed it. That is up to LOOK_SECONDS too late.
     """
 
-    def __init__(self, cluster):
-        super().__init__(cluster, "martlet")
+    def __init__(self, cluster, prefix):
+        super().__init__(cluster, prefix, "martlet")
 
     def start(self, watcher, stack):
         stack.enter_context(asking_leaders(self.cluster, watcher, self.read_end_offset, LOOK_SECONDS))
