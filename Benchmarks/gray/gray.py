@@ -61,13 +61,9 @@ QUICK_JVM = "-XX:TieredStopAtLevel=1"
 # Reading the configuration of log4j would take most of a client's start.
 SIMPLE_LOGGING = "-Dlog4j2.loggerContextFactory=org.apache.logging.log4j.simple.SimpleLoggerContextFactory"
 TUNED = {
-    "java": {
-        "request.timeout.ms": 3_000,
-        "socket.connection.setup.timeout.ms": 1_000,
-        "socket.connection.setup.timeout.max.ms": 3_000,
-    },
-    "librdkafka": {"socket.timeout.ms": 3_000, "socket.connection.setup.timeout.ms": 1_000},
-    "kafka-python": {"request_timeout_ms": 3_000, "socket_connection_setup_timeout_ms": 1_000},
+    "java": {"request.timeout.ms": 3_000, "socket.connection.setup.timeout.ms": 3_000},
+    "librdkafka": {"socket.timeout.ms": 3_000, "socket.connection.setup.timeout.ms": 3_000},
+    "kafka-python": {"request_timeout_ms": 3_000, "socket_connection_setup_timeout_ms": 3_000},
 }
 
 
