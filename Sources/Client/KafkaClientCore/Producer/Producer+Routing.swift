@@ -105,6 +105,8 @@ extension Producer {
         if let lastRoute, lastRoute.name == name { return lastRoute }
         lastRoute = routes[name]
         if lastRoute == nil, let topic = client.metadata.topics[name], !topic.partitions.isEmpty {
+            // The topic may be known from a description of the whole cluster, which nothing refreshes.
+            client.track(topic: name)
             lastRoute = TopicRoute(topic)
             routes[name] = lastRoute
         }

@@ -72,6 +72,14 @@ struct SilentBrokerTests {
         #expect(cluster.state.values(second) == ["a", "b", "c", "d"])
     }
 
+    @Test func aProducerFollowsATopicThatADescriptionOfTheClusterMadeKnown() {
+        client.describeCluster { _ in }
+        let producer = startProducer()
+        cluster[2].pause()
+        send("b", to: first, by: producer)
+        #expect(goesOn(after: { cluster.elect(3, for: first) }, until: { cluster.state.values(first).count == 2 }))
+    }
+
     @Test func batchesThatFailTogetherBackOffOnlyOnce() {
         let producer = startProducer()
         cluster[2].pause()
