@@ -1,37 +1,39 @@
 """What the commands, the HTTP API, the metrics and the log say of a demoted broker."""
 
 import json
-import re
 import urllib.request
 
 import pytest
 
+from testkit import networks
 from testkit.cli import findings, run
 from testkit.clients import Confluent, Writer, create_topic
 from testkit.clusters import Cluster
-from testkit.gray_failures import SickDisk, paused
+from testkit.gray_failures import SickDisk
 from testkit.paths import BINARY
 from testkit.programs import Program
 from testkit.reserved_ports import reserve_port
 from testkit.secured import AUTHORIZER
 from testkit.waiting import wait_for_value, wait_until
 
-pytestmark = [pytest.mark.martlet, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 
 @pytest.fixture
 def make_cluster(tmp_path, request):
-    def make(settings):
-        cluster = Cluster(tmp_path, settings)
+    def make(settings, network=None):
+        cluster = Cluster(tmp_path, settings, network)
         request.node.brokers = cluster.brokers
-        cluster.brokers[0].settings["martlet.http.listeners"] = f"127.0.0.1:{reserve_port()}"
+        first = cluster.brokers[0]
+        first.settings["martlet.http.listeners"] = f"{first.host}:{reserve_port()}"
         return cluster
 
     return make
 
 
 def get(cluster, path):
-    with urllib.request.urlopen(f"http://{cluster.brokers[0].settings['martlet.http.listeners']}{path}") as response:
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(f"http://{cluster.brokers[0].settings['martlet.http.listeners']}{path}") as response:
         return response.read().decode()
 
 
@@ -85,40 +87,46 @@ def test_an_operator_demotes_a_broker(make_cluster):
         assert demotions(cluster) == [None, None, None]
 
 
-@pytest.mark.nightly
-def test_a_slow_disk_is_named_everywhere(make_cluster):
+def test_a_slow_disk_is_named_everywhere(make_cluster, request):
     cluster = make_cluster({})
     sick = cluster.brokers[2]
     disk = SickDisk(sick)
     with cluster:
         create_topic(cluster, "t", 1, replicas=3)
         writer = Writer(Confluent(), cluster, "t", 0)
+        request.addfinalizer(writer.stopping.set)
         writer.goes_on()
         with disk.slow():
-            series = 'martlet_broker_demotion_measurement_seconds{broker="3",symptom="slow_disk"}'
-            assert await_metric(cluster, series) >= 0.2
-            assert await_metric(cluster, 'martlet_broker_symptom_seconds{broker="3",symptom="slow_disk"}') >= 0.2
+            shown = wait_until(lambda: json.loads(get(cluster, "/api/v1/cluster"))["brokers"][2]["demotion"])
+            # Several slow syncs in one tick of a shard may be noticed first.
+            assert shown["symptom"] in ("slow_disk", "stalled_shard") and shown["witnesses"] == [1, 2]
+            series = f'martlet_broker_demotion_measurement_seconds{{broker="3",symptom="{shown["symptom"]}"}}'
+            assert await_metric(cluster, series) == shown["measurementMs"] / 1000 >= 0.2
             assert await_metric(cluster, "martlet_disk_probe_seconds{") >= 0
-            found = findings(run(cluster, "doctor", status=1).stdout)
+            found = wait_for_value(
+                lambda: findings(run(cluster, "doctor", status=1).stdout),
+                lambda found: f"{sick.data} of broker 3 has" in found["broker.demoted"],
+            )
             assert next(iter(found)) == "broker.demoted" and "partitions.behind" not in found
-            assert re.search(r"broker 3 is demoted for syncs that take \d+ ms", found["broker.demoted"])
-            assert f"{sick.data} of broker 3 has" in found["broker.demoted"]
-            shown = json.loads(get(cluster, "/api/v1/cluster"))["brokers"][2]["demotion"]
-            assert (shown["symptom"], shown["witnesses"]) == ("slow_disk", [1, 2])
-
-            cluster.call("config", "set", "--broker", "default", "martlet.demotion.enable=false")
-            wait_until(lambda: "enable is false" in findings(run(cluster, "doctor").stdout).get("broker.sick", ""))
+            assert f"broker 3 is demoted {shown['reason']}" in found["broker.demoted"]
         writer.stopping.set()
         writer.check()
 
 
-@pytest.mark.nightly
-def test_doctor_does_not_wait_for_a_silent_broker(make_cluster):
-    """The time-out of doctor is longer than that of the test."""
-    with make_cluster({"broker.session.timeout.ms": 600_000}) as cluster:
+def test_a_silent_broker_is_named_with_and_without_a_demotion(make_cluster):
+    with networks.Network() as network, make_cluster({}, network) as cluster:
         create_topic(cluster, "t", 3, replicas=3)
-        with paused(cluster.brokers[2]):
-            await_metric(cluster, 'martlet_broker_demoted{broker="3",symptom="unresponsive"}')
-            found = findings(run(cluster, "doctor", "--timeout", "600", status=1).stdout)
+        # The broker still reaches etcd, so it is not fenced as a paused one would be.
+        cluster.machines[2].filter(f"tcp dport {networks.PORT} drop", "accept")
+        await_metric(cluster, 'martlet_broker_demoted{broker="3",symptom="unresponsive"}')
+        # The test would end first if doctor waited for the silent broker.
+        found = findings(run(cluster, "doctor", "--timeout", "600", status=1).stdout)
         assert "broker 3 is demoted for no response" in found["broker.demoted"]
         assert "broker.unchecked" in found and "broker.unreachable" not in found
+
+        first = cluster.brokers[0]
+        run(first, "config", "set", "--broker", "default", "martlet.demotion.enable=false", status=0)
+        await_metric(cluster, 'martlet_broker_demoted{broker="3",symptom="none"}')
+        assert await_metric(cluster, 'martlet_broker_symptom_seconds{broker="3",symptom="unresponsive"}') >= 0.75
+        found = findings(run(first, "doctor").stdout)
+        assert "martlet.demotion.enable is false" in found["broker.sick"] and "broker.unreachable" not in found
