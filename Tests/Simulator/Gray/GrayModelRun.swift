@@ -43,7 +43,7 @@ package final class GrayModelRun: TimedModelRun {
     private let injector: GrayFaultInjector
     private let history = Shared(RecordHistory())
     private let service: ServiceWorkload
-    private let writers: [SiteClient]
+    private var writers: [SiteClient] = []
     private let scenarios: [GrayScenario]
     private let shardCount: Int
     private let smallThresholds: Set<Threshold>
@@ -75,10 +75,7 @@ package final class GrayModelRun: TimedModelRun {
         let size = focus.clusterSizes?.first ?? (generator.chance(0.25) ? 5 : 3)
         let site = try Site(
             "east", firstID: 1, size: size, settings.merging(focus.settings) { $1 }, driver, seed: generator.next())
-        driver.check = { try site.checkDurability() }
-        try site.createTopics()
-        service = try ServiceWorkload(in: site, driver, using: &generator)
-        writers = try site.startWriters(noting: history, using: &generator)
+        service = try ServiceWorkload(in: site, driver, seed: generator.next())
         injector = GrayFaultInjector(of: site, in: driver.simulation)
         scenarios = focus.operations ?? GrayScenario.general
         smallThresholds = Threshold.small(withSeed: seed).union(focus.smallThresholds)
@@ -119,6 +116,11 @@ package final class GrayModelRun: TimedModelRun {
     private func runLife(_ scenario: GrayScenario) throws {
         history.change { $0.isPaused = false }
         setBusy(true)
+        if life == 1 {
+            try site.createTopics()
+            try service.start(using: &generator)
+            writers = try site.startWriters(noting: history, using: &generator)
+        }
         try service.calibrate()
         try site.awaitHealth()
         audit.beginLife()
@@ -129,7 +131,7 @@ package final class GrayModelRun: TimedModelRun {
         try service.awaitSuccess(of: ServiceProbe.Operation.allCases, within: .seconds(60))
         service.setPause(nil)
         if hasQuietPeriods {
-            let seconds = Int64.random(in: 60...3_600, using: &generator)
+            let seconds = Int64.random(in: 60...7_200, using: &generator)
             driver.note("\(seconds) quiet seconds")
             try driver.pass(.seconds(seconds))
         }
@@ -140,7 +142,7 @@ package final class GrayModelRun: TimedModelRun {
     /// Clients are busy around the beginning and the end of a fault. In between they cost little processor time.
     private func setBusy(_ isBusy: Bool) {
         history.change { $0.isQuiet = !isBusy }
-        service.setPause(isBusy ? .milliseconds(150) : .seconds(3))
+        service.setPause(isBusy ? .milliseconds(250) : .seconds(4))
     }
 
     private func begin(_ fault: GrayFault, on member: ClusterMember, peer: ClusterMember) {

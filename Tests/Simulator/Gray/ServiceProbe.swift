@@ -38,6 +38,10 @@ final class ServiceProbe {
 
         /// Those that a demotion makes prompt again.
         static let recovering = allCases.filter { $0 != .writeAtFloor }
+
+        /// How much later than the others it may recover. A transaction needs the leaders and then its coordinator, so the
+        /// client may have to notice the silence of the sick broker twice.
+        var grace: Interval { self == .transaction ? .seconds(2) : .zero }
     }
 
     private static let restInterval = Interval.seconds(5)

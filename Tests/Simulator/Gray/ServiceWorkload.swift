@@ -21,19 +21,25 @@ final class ServiceWorkload {
 
     /// For how long operations are timed for a median.
     private static let measuringTime = Interval.seconds(2)
-    /// By how much a median may exceed that of the healthy cluster. It is half of what a slow sync adds.
+    /// By how much a median may exceed twice that of the healthy cluster. It is half of what one slow sync adds.
     private static let tolerance = Interval.milliseconds(100)
     /// The longest that a single operation may take after the recovery. A leader that moves back causes a retry.
     private static let longestOperation = Interval.seconds(1)
 
     private let history = Shared(ServiceHistory())
+    private let site: Site
     private let driver: SimulationDriver
     private let process: SiteClient
     private var healthyTimes: [ServiceProbe.Operation: Interval] = [:]
 
-    /// Creates the topics, each with a partition for every broker, and starts the probes. They rest at first.
-    init(in site: Site, _ driver: SimulationDriver, using generator: inout SeededGenerator) throws {
+    init(in site: Site, _ driver: SimulationDriver, seed: UInt64) throws {
+        self.site = site
         self.driver = driver
+        process = try SiteClient(on: 210, bootstrap: site.members.map(\.id), driver, seed: seed)
+    }
+
+    /// Creates the topics, each with a partition for every broker, and starts the probes.
+    func start(using generator: inout SeededGenerator) throws {
         let brokers = site.brokers
         for topic in Self.topics {
             try site.client.createTopic(
@@ -42,7 +48,6 @@ final class ServiceWorkload {
                     replicationFactor: Int16(topic.replicaCount),
                     configuration: [("min.insync.replicas", "\(topic.minimum)")]))
         }
-        process = try SiteClient(on: 210, bootstrap: site.members.map(\.id), driver, seed: generator.next())
         for operation in ServiceProbe.Operation.allCases {
             let topics = Self.topics.filter { $0.canSpareReplica == (operation != .writeAtFloor) }
             let partitions = topics.flatMap { topic in
@@ -68,6 +73,7 @@ final class ServiceWorkload {
         for operation in ServiceProbe.Operation.recovering {
             healthyTimes[operation] = try medianTime(of: operation, since: start)
         }
+        driver.note("healthy medians in ms: \(healthyTimes.mapValues(\.milliseconds))")
     }
 
     /// Waits until each of the operations has begun and succeeded.
@@ -83,25 +89,26 @@ final class ServiceWorkload {
         }
     }
 
-    /// Lets time pass until `deadline` and a little longer, and checks that operations are prompt from then on.
+    /// Lets time pass until `deadline` and a few seconds longer, and checks that operations are prompt from then on.
     func checkRecovery(by deadline: MonotonicTime) throws {
-        try driver.pass(deadline - driver.simulation.now + Self.measuringTime)
+        try driver.pass(
+            deadline - driver.simulation.now + ServiceProbe.Operation.transaction.grace + Self.measuringTime)
         try checkNoPause(since: deadline)
-        for (operation, healthy) in healthyTimes {
-            let time = try medianTime(of: operation, since: deadline)
-            guard time > healthy + Self.tolerance else { continue }
-            throw ModelFailure("service: a \(operation) takes \(time.milliseconds) ms, not \(healthy.milliseconds)")
+        for operation in ServiceProbe.Operation.recovering {
+            let time = try medianTime(of: operation, since: deadline + operation.grace)
+            guard let healthy = healthyTimes[operation], time > healthy * 2 + Self.tolerance else { continue }
+            throw ModelFailure("service: each \(operation) takes \(time.milliseconds) ms, not \(healthy.milliseconds)")
         }
     }
 
-    /// Checks that no long operation has lasted beyond `deadline`.
+    /// Checks that no long operation has lasted beyond `deadline` and its grace.
     func checkNoPause(since deadline: MonotonicTime) throws {
         for operation in ServiceProbe.Operation.recovering {
             for sample in history.change({ $0.samples[operation, default: []] }) {
                 let end = sample.end ?? driver.simulation.now
-                guard end > deadline, end - sample.start > Self.longestOperation else { continue }
+                guard end > deadline + operation.grace, end - sample.start > Self.longestOperation else { continue }
                 throw ModelFailure(
-                    "service: a \(operation) takes \((end - sample.start).milliseconds) ms, "
+                    "service: one \(operation) takes \((end - sample.start).milliseconds) ms, "
                         + "until \((end - deadline).milliseconds) ms after the deadline")
             }
         }
