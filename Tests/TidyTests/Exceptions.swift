@@ -33,6 +33,10 @@ enum Exceptions {
         ("Sources/Support/Runtime/", "mailboxes and the blocking pool: where threads meet"),
         ("Sources/Support/HTTPServer/", "where the library's thread meets those that respond"),
         ("Sources/Server/BrokerCore/Context/BrokerStatus.swift", "health is told while every other thread is busy"),
+        (
+            "Sources/Server/BrokerCore/Health/LocalHealth.swift",
+            "one bit by which the shards say that they have written"
+        ),
         ("Sources/Server/BrokerCore/Observability/FileLogSink.swift", "every thread logs"),
         ("Sources/Server/Broker/StartInterruption.swift", "a signal ends a start, on a thread of its own"),
         (
