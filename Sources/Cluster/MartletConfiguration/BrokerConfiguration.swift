@@ -64,7 +64,7 @@ public struct BrokerConfiguration: Sendable {
         public let writeAheadBytes: Int
         /// The memory for batches that are in a write-ahead log and not in their segments yet.
         public let writeBufferBytes: Int
-        /// Batches are buffered when a shard writes to at least so many partitions in one tick.
+        /// Batches are buffered when a shard writes to its share of so many partitions in one tick.
         public let fewestBufferedPartitions: Int
         /// The log directories that get no new partitions. The single element `*` stands for all.
         public let cordonedDirectories: [String]

@@ -50,7 +50,7 @@ extension BrokerSetting<Int64> {
     public static let walBufferMinPartitions = Self(
         int(
             "martlet.wal.buffer.min.partitions", 5, .atLeast(1),
-            about: "Fewest partitions that a shard must write to at once for their batches to be buffered."))
+            about: "Fewest partitions, of all shards together, that are written at once if their batches are buffered."))
 }
 
 extension BrokerSetting<Bool> {

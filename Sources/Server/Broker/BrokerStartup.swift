@@ -249,7 +249,9 @@ struct BrokerStartup {
         options.memory = MemoryBudget(limit: configuration.network.connectionMemoryBytes)
         let directoryManagers = threads.directoryManagers
         let services = threads.services
+        let group = try EventLoopGroup(count: context.shardCount)
         for index in 0..<context.shardCount {
+            options.groupMember = group.member(index)
             options.tickStopwatch = context.status.health.tickStopwatches[index]
             let (handle, mailbox) = try EventLoop.start(
                 name: "shard-\(index)", options: options, receiving: ShardMessage.self
@@ -271,7 +273,7 @@ struct BrokerStartup {
             mailbox.post(.call { shard in shard.attach(peers: shards, control: control) })
         }
         let subscribers = shards.map { shard -> MetadataSubscriber in
-            { update in shard.post(.metadata(update)) }
+            { update in shard.post(.call { $0.apply(update) }) }
         }
         control.post(.attach(subscribers))
         control.post(.measure(shards))

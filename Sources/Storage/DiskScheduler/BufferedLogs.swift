@@ -12,7 +12,7 @@ struct BufferedLogs {
 
     private struct Piece {
         let time: MonotonicTime
-        let byteCount: Int
+        var byteCount: Int
         /// The logs whose buffers began in this piece, and at which offset.
         var logs: [(client: any DiskClient, offset: Int64)]
 
@@ -33,7 +33,12 @@ struct BufferedLogs {
     var deadline: MonotonicTime? { pieces.first?.deadline }
 
     mutating func add(byteCount: Int, beginning logs: [(client: any DiskClient, offset: Int64)], now: MonotonicTime) {
-        pieces.append(Piece(time: now, byteCount: byteCount, logs: logs))
+        if logs.isEmpty, !pieces.isEmpty {
+            // Its memory is free together with the piece before it. A deadline of its own would wake the shard for nothing.
+            pieces[pieces.count - 1].byteCount += byteCount
+        } else {
+            pieces.append(Piece(time: now, byteCount: byteCount, logs: logs))
+        }
         self.byteCount += byteCount
         addedBytes += byteCount
     }

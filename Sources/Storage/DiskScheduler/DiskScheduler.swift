@@ -94,13 +94,16 @@ public final class DiskScheduler {
             staged.append(client)
         }
         stagedBytes += bytes
-        if stagedBytes >= DiskScheduler.earlyWriteBytes { writeStaged() } else { shard.requestTick() }
+        shard.requestEndOfTick()
+        guard stagedBytes >= DiskScheduler.earlyWriteBytes else { return }
+        writeStaged()
+        shard.wakeReceivers()
     }
 
     /// Checks again whether a sync of the client's log is due.
     public func requestSync(_ client: any DiskClient) {
         directories[client.directory.rawValue].waiting.append(client)
-        shard.requestTick()
+        shard.requestEndOfTick()
     }
 
     /// Syncs and releases what the client's log has in the write-ahead log, so that its files may be changed.
@@ -318,7 +321,7 @@ public final class DiskScheduler {
         directories[index].syncing = SyncRound(number: nextRound, start: shard.now, syncs: syncs)
         let request = SyncRequest(
             round: nextRound, syncs: syncs.map(\.sync), inBackground: inBackground, reply: outcomes)
-        directories[index].syncThread.post(.sync(request))
+        shard.post(.sync(request), to: directories[index].syncThread)
     }
 
     private func roundEnded(_ outcome: SyncOutcome) {

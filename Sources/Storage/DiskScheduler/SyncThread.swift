@@ -55,11 +55,13 @@ struct SyncThread: Sendable {
 
 /// The loop of one sync thread.
 private final class SyncLoop {
+    private let loop: EventLoop
     private var waiting: [SyncRequest] = []
     private var rounds: SyncRounds
     private let index: Int
 
     init(_ loop: EventLoop, directory index: Int, on volume: any Volume) {
+        self.loop = loop
         self.index = index
         rounds = SyncRounds(on: volume)
         // The event loop holds this closure, which keeps the sync loop alive.
@@ -85,7 +87,8 @@ private final class SyncLoop {
         for request in round {
             let own = result.map { Array($0[first..<first + request.syncs.count]) }
             first += request.syncs.count
-            request.reply.post(SyncOutcome(round: request.round, directory: index, result: own, duration: duration))
+            let outcome = SyncOutcome(round: request.round, directory: index, result: own, duration: duration)
+            loop.post(outcome, to: request.reply)
         }
     }
 }

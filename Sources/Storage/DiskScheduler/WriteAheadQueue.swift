@@ -106,7 +106,7 @@ final class WriteAheadQueue {
         let message = WriteAheadRequest(
             entries: entries, byteCount: request.byteCount, hasWrites: !request.writes.isEmpty, reply: events)
         inFlight.append(request)
-        thread.mailbox.post(.append(message))
+        scheduler.shard.post(.append(message), to: thread.mailbox)
     }
 
     // MARK: Releases
@@ -115,7 +115,7 @@ final class WriteAheadQueue {
     func releaseSoon(_ client: any DiskClient) {
         guard client.log.hasLoggedWrites else { return }
         releasable.append(client)
-        scheduler.shard.requestTick()
+        scheduler.shard.requestEndOfTick()
     }
 
     /// Sends the releases that have become possible. It follows `submit`: a release covers only earlier entries.

@@ -145,7 +145,8 @@ private final class WriteAheadLoop {
         let start = MonotonicTime.current()
         let isStored = try writer.append(group.flatMap(\.entries))
         let duration = MonotonicTime.current() - start
-        for request in group { request.reply.post(isStored ? .stored(duration) : .refused) }
+        for request in group { loop.post(isStored ? .stored(duration) : .refused, to: request.reply) }
+        loop.wakeReceivers()
         if checkpointTimer == nil, group.contains(where: \.hasWrites) {
             checkpointTimer = loop.schedule(after: WriteAheadLoop.checkpointInterval) { [unowned self] in
                 isCheckpointLate = true

@@ -1,7 +1,16 @@
 extension EventLoop {
-    /// Runs `action` at this interval until the event loop ends.
+    /// Repeated actions run at multiples of this time, if their interval is one. Those of all event loops on a thread then share
+    /// a wake-up.
+    private static let repetitionGrid = Interval.milliseconds(50)
+
+    /// Runs `action` at this interval until the event loop ends. The first run may be up to 25 ms earlier or later.
     public func `repeat`(every interval: Interval, _ action: @escaping () -> Void) {
-        schedule(after: interval) { [unowned self] in
+        var due = now + interval
+        let grid = EventLoop.repetitionGrid.nanoseconds
+        if interval.nanoseconds.isMultiple(of: grid), due < .distantFuture - EventLoop.repetitionGrid {
+            due = MonotonicTime(nanoseconds: (due.nanoseconds + grid / 2) / grid * grid)
+        }
+        schedule(at: due) { [unowned self] in
             action()
             `repeat`(every: interval, action)
         }

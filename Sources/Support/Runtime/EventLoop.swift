@@ -13,6 +13,8 @@ public struct EventLoopOptions: Sendable {
     public var memory = MemoryBudget(limit: 512 << 20)
     /// Runs during each tick, so that other threads can notice an event loop that is blocked.
     public var tickStopwatch: Stopwatch?
+    /// Lets the event loop share threads with others. With nil it has a thread to itself.
+    public var groupMember: EventLoopGroup.Member?
 
     public init() {}
 }
@@ -26,11 +28,11 @@ public enum EventLoopEvent: Sendable {
     case acceptFailed(SocketAddress, SystemError)
 }
 
-/// One thread that waits with epoll, and the objects that belong to it.
+/// An epoll instance and the objects that belong to it, run by one thread at a time.
 ///
-/// A tick is: wait for events; handle all input (sockets, mailboxes, deadlines, what was put off); run the end-of-tick
-/// participants; put output on the sockets; let go of closed connections. An event loop is not Sendable: code that is not on its
-/// thread cannot have it, and posts to its mailboxes instead.
+/// A tick is: wait for events; handle all input (mailboxes, sockets, deadlines, what was put off); run the end-of-tick
+/// participants; put output on the sockets; let go of closed connections. An event loop is not Sendable: code that does not
+/// run on it cannot have it, and posts to its mailboxes instead.
 public final class EventLoop {
     /// For how long one source of work is served in a tick: the frames of a connection, or the messages of a mailbox. The
     /// rest waits for the next tick.
@@ -51,7 +53,18 @@ public final class EventLoop {
     private var wheel = DeadlineWheel()
     private var wallClock: WallTime?
     private var isTickRequested = false
+    private var isEndOfTickRequested = false
     private(set) var isStopping = false
+    /// When the next tick has something to do without an event or a message. It may be too early.
+    private(set) var due: MonotonicTime
+
+    // Threads
+    /// nil in a simulation, while the event loop is built, and on its way to another thread.
+    unowned var thread: EventLoopThread?
+    /// For a guest: the event loop whose poll watches this one's.
+    var hosting: (host: EventLoop, key: SlotKey)?
+    var hasEventsAsGuest = false
+    var groupIndex: Int { options.groupMember?.index ?? 0 }
 
     var mailboxes: [MailboxReceiver] = []
     private var participants: [() -> Void] = []
@@ -102,7 +115,9 @@ public final class EventLoop {
         self.waker = waker
         self.poll = poll
         now = .current()
-        origin = now
+        // With whole milliseconds, the deadlines of event loops on one thread pass together.
+        origin = now.startOfMillisecond
+        due = now
         expiryClock = ExpiryClock(wall: WallTime.current(), monotonic: now)
         scratch = Scratch(capacity: options.scratchBytes)
         inputBuffers = InputBufferPool(keeping: options.keptInputBytes)
@@ -151,6 +166,10 @@ public final class EventLoop {
     /// Makes sure that another tick follows this one without waiting.
     public func requestTick() { isTickRequested = true }
 
+    /// Makes sure that the end-of-tick participants run without waiting. Unlike `requestTick`, it costs no further tick if they
+    /// have not begun in this one.
+    public func requestEndOfTick() { isEndOfTickRequested = true }
+
     /// Runs `action` in the input phase of the next tick, which follows without waiting; or of this tick, if its
     /// deferred actions have not run yet.
     public func perform(_ action: @escaping () -> Void) { soon.append(action) }
@@ -161,83 +180,63 @@ public final class EventLoop {
     /// Ends the loop after this tick. Connections are closed as they are; see `drain` for an orderly end.
     public func stop() { isStopping = true }
 
-    func loop() {
-        begin()
-        while tick() {}
-    }
-
-    func begin() {
-        statistics.tickTimes.note(.current(), cpuTime: Interval.threadCPUTime)
-        let wakerKey = slots.insert(.waker)
-        do {
-            try poll.add(waker.descriptor, events: EventPoll.input, key: wakerKey)
-        } catch {
-            preconditionFailure("a new poll refused the event loop's own eventfd: \(error)")
-        }
-    }
-
-    /// False when the event loop has been stopped and has ended.
-    func tick() -> Bool {
-        guard !isStopping else {
-            end()
-            return false
-        }
-        let count = poll.wait(milliseconds: timeToWait)
-        now = .current()
+    /// Runs a tick.
+    ///
+    /// - Parameter eventCount: the number of events that `poll` has just found.
+    /// - Returns: when it has ended.
+    @discardableResult
+    func tick(at start: MonotonicTime, eventCount: Int) -> MonotonicTime {
+        now = start
         options.tickStopwatch?.start(at: now)
         wallClock = nil
         isTickRequested = false
         statistics.ticks += 1
-        for index in 0..<count { dispatch(poll[index]) }
+        if waker.isSignalled { receiveMessages() }
+        for index in 0..<eventCount { dispatch(poll[index]) }
         runDeadlines()
         continueInput()
         runSoon()
+        thread?.wakeReceiversIfDue()
+        isEndOfTickRequested = false
         for participant in participants { participant() }
+        thread?.wakeReceiversIfDue()
         settle()
         releaseClosed()
         freeTickMemory()
         options.tickStopwatch?.stop()
+        due = isBusy ? now : moment(of: wheel.nextDue)
         let finished = MonotonicTime.current()
         statistics.busyNanoseconds &+= (finished - now).nanoseconds
-        statistics.tickTimes.note(finished, cpuTime: Interval.threadCPUTime)
-        return true
+        return finished
     }
 
     /// Whether the next tick has something to do without an event.
     private var isBusy: Bool {
-        isTickRequested || isStopping || !soon.isEmpty || !dirty.isEmpty || !resumed.isEmpty || !closing.isEmpty
+        if isTickRequested || isEndOfTickRequested || isStopping { return true }
+        return !soon.isEmpty || !dirty.isEmpty || !resumed.isEmpty || !closing.isEmpty
     }
 
     /// For a simulation: when the next tick has something to do, if no event comes before.
-    var nextTick: MonotonicTime {
-        if isBusy { return now }
-        return wheel.firstDeadline.map { origin + .milliseconds($0) } ?? .distantFuture
-    }
+    var nextTick: MonotonicTime { isBusy ? now : moment(of: wheel.firstDeadline) }
 
-    /// For how many milliseconds the poll may wait.
-    private var timeToWait: Int32 {
-        if isBusy { return 0 }
-        guard let due = wheel.nextDue else { return -1 }
-        let moment = origin + .milliseconds(due)
-        // The tick's time is precise enough for a long wait; for a short one the clock is read again.
-        var wait = moment - now
-        if wait < .milliseconds(100) { wait = moment - .current() }
-        return wait > .zero ? Int32(clamping: (wait.nanoseconds + 999_999) / 1_000_000) : 0
+    /// Converts a time of the wheel; nil stands for never.
+    private func moment(of milliseconds: Int64?) -> MonotonicTime {
+        milliseconds.map { origin + .milliseconds($0) } ?? .distantFuture
     }
 
     private func dispatch(_ event: (key: SlotKey, events: UInt32)) {
         switch slots[event.key] {
         case .connection(let connection): connection.ready(event.events)
-        case .waker: wake()
+        case .guest(let guest): guest.hasEventsAsGuest = true
         case .listener(let listener): listener.ready()
         case .attempt(let attempt): attempt.ready()
         case .signals(let watch): watch.ready()
         case .descriptor(let watch): watch.ready(event.events)
-        case .nothing: break
+        case .waker, .nothing: break
         }
     }
 
-    private func wake() {
+    private func receiveMessages() {
         let bits = waker.drain()
         if bits & EventLoopWaker.stopBit != 0 { isStopping = true }
         // By index, because handling a message may add a mailbox.
@@ -313,7 +312,7 @@ public final class EventLoop {
             case .connection(let connection): connection.shut(.shardEnded)
             case .attempt(let attempt): attempt.cancel()
             case .signals(let watch): watch.close()
-            case .listener, .waker, .descriptor, .nothing: break
+            case .listener, .waker, .guest, .descriptor, .nothing: break
             }
         }
         while !closing.isEmpty { releaseClosed() }

@@ -34,7 +34,8 @@ extension EventLoop {
     public static func start(
         name: String, options: EventLoopOptions = EventLoopOptions(), body: @escaping @Sendable (EventLoop) -> Void
     ) throws(SystemError) -> EventLoopHandle {
-        try start(name: name, options: options, EventLoopWaker(), body)
+        let member = try options.memberOfGroup()
+        return try start(name: name, options: options, member: member, waker: EventLoopWaker(member), body: body)
     }
 
     /// Starts a thread with an event loop that takes messages. `body` runs on it first, and builds what lives there. Messages may be
@@ -45,9 +46,10 @@ extension EventLoop {
         name: String, options: EventLoopOptions = EventLoopOptions(), receiving _: Message.Type,
         body: @escaping @Sendable (EventLoop, Inbox<Message>) -> Void
     ) throws(SystemError) -> (handle: EventLoopHandle, mailbox: Mailbox<Message>) {
-        let waker = try EventLoopWaker()
+        let member = try options.memberOfGroup()
+        let waker = EventLoopWaker(member)
         let queue = MailboxQueue<Message>(waker: waker, bit: EventLoopWaker.firstMailboxBit, capacity: 1 << 20)
-        let handle = try start(name: name, options: options, waker) { eventLoop in
+        let handle = try start(name: name, options: options, member: member, waker: waker) { eventLoop in
             // Until the inbox is open this one closes the queue.
             eventLoop.mailboxes.append(MailboxReceiver(bit: queue.bit, drain: {}, close: { queue.close() }))
             body(eventLoop, Inbox(eventLoop: eventLoop, queue: queue))
@@ -56,8 +58,8 @@ extension EventLoop {
     }
 
     private static func start(
-        name: String, options: EventLoopOptions, _ waker: EventLoopWaker,
-        _ body: @escaping @Sendable (EventLoop) -> Void
+        name: String, options: EventLoopOptions, member: EventLoopGroup.Member, waker: EventLoopWaker,
+        body: @escaping @Sendable (EventLoop) -> Void
     ) throws(SystemError) -> EventLoopHandle {
         if let simulation = Simulation.onThisThread {
             simulation.start(name: name, options: options, waker, body)
@@ -66,7 +68,8 @@ extension EventLoop {
         let poll = try EventPoll.open()
         do throws(SystemError) {
             let thread = try SystemThread.start(name: name) {
-                runLoop(EventLoop(name: name, options: options, waker: waker, poll: EventPoll(owning: poll)), body)
+                let eventLoop = EventLoop(name: name, options: options, waker: waker, poll: EventPoll(owning: poll))
+                eventLoop.run(as: member, body: body)
             }
             return EventLoopHandle(waker: waker, thread: thread)
         } catch {
@@ -81,13 +84,21 @@ extension EventLoop {
     public static func run(
         name: String = "main", options: EventLoopOptions = EventLoopOptions(), body: (EventLoop) -> Void
     ) throws(SystemError) {
-        let waker = try EventLoopWaker()
+        let member = try options.memberOfGroup()
         let poll = EventPoll(owning: try EventPoll.open())
-        runLoop(EventLoop(name: name, options: options, waker: waker, poll: poll), body)
+        EventLoop(name: name, options: options, waker: EventLoopWaker(member), poll: poll).run(as: member, body: body)
     }
 
-    private static func runLoop(_ eventLoop: EventLoop, _ body: (EventLoop) -> Void) {
-        body(eventLoop)
-        eventLoop.loop()
+    private func run(as member: EventLoopGroup.Member, body: (EventLoop) -> Void) {
+        body(self)
+        EventLoopThread(self, as: member).run()
+    }
+}
+
+extension EventLoopOptions {
+    /// An event loop that is given no group has one to itself.
+    fileprivate func memberOfGroup() throws(SystemError) -> EventLoopGroup.Member {
+        if let groupMember { return groupMember }
+        return try EventLoopGroup(count: 1).member(0)
     }
 }

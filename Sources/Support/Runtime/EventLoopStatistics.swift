@@ -1,6 +1,10 @@
 /// The counters of an event loop since its start.
 public struct EventLoopStatistics: Sendable {
     public var ticks = 0
+    /// Which thread of its `EventLoopGroup` runs the event loop now.
+    public var threadIndex = 0
+    /// Messages that other threads and event loops have posted to it.
+    public var messagesReceived = 0
     /// Time that ticks took, without the waits between them.
     public var busyNanoseconds: Int64 = 0
     public var tickTimes = TickTimes()

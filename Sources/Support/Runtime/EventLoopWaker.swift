@@ -1,9 +1,7 @@
-import CMartletLinux
-import Glibc
 import Synchronization
 
-/// Lets other threads wake an event loop. Each mailbox has a bit; the eventfd is written only if no bit was set, so a
-/// burst costs one write. A simulation reads the bits, and has no eventfd.
+/// Lets other threads tell an event loop that it has work. Each mailbox has a bit.
+@usableFromInline
 final class EventLoopWaker: Sendable {
     static let stopBit: UInt64 = 1 << 63
     /// The bit of the mailbox with which the event loop was started.
@@ -11,41 +9,37 @@ final class EventLoopWaker: Sendable {
     /// Mailboxes from this number on share its bit.
     static let lastMailboxBit = 61
 
-    /// Negative in a simulation.
-    let descriptor: Int32
     /// In a simulation: the flag of the event loop's process.
     let activity: ActivityFlag?
+    /// The threads that may run the event loop. There are none in a simulation.
+    private let threads: [ThreadWaker]
+    private let threadIndex: Atomic<Int>
     private let pending = Atomic<UInt64>(0)
 
-    init() throws(SystemError) {
+    init(_ member: EventLoopGroup.Member) {
         activity = Simulation.onThisThread?.callerActivity
-        if activity != nil {
-            descriptor = -1
-            return
+        threads = member.group.wakers
+        threadIndex = Atomic(member.index)
+    }
+
+    var isSignalled: Bool { pending.load(ordering: .sequentiallyConsistent) != 0 }
+
+    func signal(_ bits: UInt64) { mark(bits)?.wake() }
+
+    /// Sets bits, and returns the thread that has to be woken for them.
+    func mark(_ bits: UInt64) -> ThreadWaker? {
+        pending.bitwiseOr(bits, ordering: .sequentiallyConsistent)
+        if let activity {
+            activity.raise()
+            return nil
         }
-        descriptor = eventfd(0, Int32(EFD_NONBLOCK | EFD_CLOEXEC))
-        guard descriptor >= 0 else { throw .last("eventfd") }
+        return threads[threadIndex.load(ordering: .sequentiallyConsistent)]
     }
 
-    deinit { if descriptor >= 0 { close(descriptor) } }
+    /// Called by a thread that takes over the event loop, before it looks at the bits. A signal that has woken the former thread
+    /// is thus not lost.
+    func move(toThread index: Int) { threadIndex.store(index, ordering: .sequentiallyConsistent) }
 
-    var isSignalled: Bool { pending.load(ordering: .acquiring) != 0 }
-
-    func signal(_ bits: UInt64) {
-        let before = pending.bitwiseOr(bits, ordering: .acquiringAndReleasing).oldValue
-        guard before == 0 else { return }
-        if let activity { return activity.raise() }
-        var one: UInt64 = 1
-        _ = write(descriptor, &one, 8)
-    }
-
-    /// Returns and clears the bits. The eventfd is read first, so a bit that is set afterwards is either returned or
-    /// writes the eventfd again.
-    func drain() -> UInt64 {
-        if descriptor >= 0 {
-            var count: UInt64 = 0
-            _ = read(descriptor, &count, 8)
-        }
-        return pending.exchange(0, ordering: .acquiringAndReleasing)
-    }
+    /// Returns and clears the bits.
+    func drain() -> UInt64 { pending.exchange(0, ordering: .acquiringAndReleasing) }
 }

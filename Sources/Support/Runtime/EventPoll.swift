@@ -6,12 +6,13 @@ struct EventPoll {
     static let input = EPOLLIN.rawValue
     static let output = EPOLLOUT.rawValue
     static let hangUp = EPOLLHUP.rawValue
+    static let edgeTriggered = EPOLLET.rawValue
     /// Always reported.
     static let trouble = EPOLLERR.rawValue | hangUp
 
     static let capacity: Int32 = 256
 
-    private let descriptor: Int32
+    let descriptor: Int32
     private let events: UnsafeMutablePointer<epoll_event>
     private let simulated: SimulatedPoll?
 

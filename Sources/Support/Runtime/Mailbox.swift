@@ -10,7 +10,11 @@ public struct Mailbox<Message: Sendable>: Sendable {
 
     /// Posts a message. False if the event loop has ended or the mailbox is full; the message is dropped then.
     @discardableResult @inlinable
-    public func post(_ message: Message) -> Bool { queue.post(message) }
+    public func post(_ message: Message) -> Bool {
+        let isQueued = queue.enqueue(message)
+        if isQueued { queue.wake() }
+        return isQueued
+    }
 }
 
 @usableFromInline
@@ -22,8 +26,8 @@ final class MailboxQueue<Message: Sendable>: Sendable {
     }
 
     @usableFromInline let state = Mutex(State())
-    private let waker: EventLoopWaker
-    let bit: UInt64
+    @usableFromInline let waker: EventLoopWaker
+    @usableFromInline let bit: UInt64
     @usableFromInline let capacity: Int
 
     init(waker: EventLoopWaker, bit: UInt64, capacity: Int) {
@@ -32,15 +36,14 @@ final class MailboxQueue<Message: Sendable>: Sendable {
         self.capacity = capacity
     }
 
+    /// Returns false if the queue is closed or full.
     @inlinable
-    func post(_ message: Message) -> Bool {
-        let queuedCount = state.withLock { (state) -> Int in
-            guard state.isOpen, state.messages.count < capacity else { return 0 }
+    func enqueue(_ message: Message) -> Bool {
+        state.withLock { (state) in
+            guard state.isOpen, state.messages.count < capacity else { return false }
             state.messages.append(message)
-            return state.messages.count
+            return true
         }
-        if queuedCount == 1 { wake() }
-        return queuedCount > 0
     }
 
     /// Wakes the event loop to check for messages.
@@ -110,6 +113,9 @@ extension EventLoop {
     }
 
     @usableFromInline
+    func countMessages(_ count: Int) { statistics.messagesReceived += count }
+
+    @usableFromInline
     func isTimeSliceOver(since start: MonotonicTime) -> Bool {
         !isStopping && .current() >= start + EventLoop.timeSlice
     }
@@ -136,6 +142,7 @@ extension EventLoop {
         add(queue) {
             guard batch.isEmpty || deliver() else { return }
             queue.drain(into: &batch)
+            self.countMessages(batch.count)
             _ = deliver()
         }
     }

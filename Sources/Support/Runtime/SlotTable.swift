@@ -2,6 +2,8 @@
 enum EventTarget {
     case nothing
     case waker
+    /// The poll of another event loop that runs on this one's thread.
+    case guest(EventLoop)
     case connection(Connection)
     case attempt(ConnectionAttempt)
     case listener(Listener)

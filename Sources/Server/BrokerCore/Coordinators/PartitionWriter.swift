@@ -33,7 +33,7 @@ package final class PartitionWriter {
     /// 3. The tick ends and frees the batch's memory, before the next tick writes from it.
     package func beforeWrites(_ action: @escaping () -> Void) {
         actions.append(action)
-        loop.requestTick()
+        loop.requestEndOfTick()
     }
 
     /// Runs the actions of `beforeWrites`, including those that they add. The shard calls it before the writes of a

@@ -86,6 +86,7 @@ final class FetchContext {
     /// - Parameter bytes: `Int.max` if their number is not known.
     func arrived(bytes: Int, in partition: FetchInterest) {
         markDirty(partition)
+        partition.hasMoved = true
         arrivedBytes += min(bytes, Int.max - arrivedBytes)
         parked?.arrived(bytes: bytes)
     }

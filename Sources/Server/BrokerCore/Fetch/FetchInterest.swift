@@ -6,6 +6,8 @@ final class FetchInterest: PartitionSubscriber {
     var target: FetchTarget
     unowned let context: FetchContext
     var isDirty = false
+    /// Whether the partition has changed since a fetch last began to read it. Only a subscription shows that.
+    var hasMoved = false
     var subscriberIndex = 0
     /// Whether the partition was removed from its context. A running read may still refer to it.
     private(set) var isWithdrawn = false

@@ -16,7 +16,7 @@ struct SpareFetchMemory {
     var targets: [FetchTarget] = []
     /// Taken by a request without a session, until its response is written.
     var context: FetchContext?
-    /// Taken while a fetch reads.
+    /// Taken by a fetch until its response is written.
     var reads: [PartitionRead] = []
 }
 
@@ -55,12 +55,17 @@ package final class FetchManager {
     /// Schedules a parked fetch to read at the end of this tick, after the disk work, or of a later one.
     func wake(_ fetch: any ParkedFetch) {
         queue.add(fetch)
-        loop.requestTick()
+        loop.requestEndOfTick()
     }
 
     /// Runs the woken fetches that the tick has time for. A response may wake further ones.
+    ///
+    /// Other shards on this thread go first. One sync commits records on all of them, and a fetch that responded with those of the
+    /// first shard would be followed by another for the rest.
     func finishTick() {
-        while let fetch = queue.next() { fetch.readAgain() }
+        if !queue.isEmpty, !loop.shouldYield {
+            while let fetch = queue.next() { fetch.readAgain() }
+        }
         if !queue.isEmpty { loop.requestTick() }
         queue.endTick()
     }

@@ -10,9 +10,9 @@ import MartletRuntime
 
 /// One fetch request from its arrival to its response.
 ///
-/// A fetch reads its partitions. If they have fewer bytes than the client requested, it discards what it has read, and
-/// parks. It reads again when enough bytes have arrived or its waiting time is over. After the waiting time it responds
-/// with whatever it finds. A fetch stores nothing: after a crash, the client sends it again.
+/// A fetch reads its partitions. If they have fewer bytes than the client requested, it discards the records, and
+/// parks. It reads the partitions that have changed when enough bytes have arrived or its waiting time is over. After the waiting
+/// time it responds with whatever it finds. A fetch stores nothing: after a crash, the client sends it again.
 final class FetchOperation: ParkedFetch {
     enum State {
         /// Not all partitions are read yet. Some may wait for other shards or for the disk.
@@ -33,8 +33,9 @@ final class FetchOperation: ParkedFetch {
             if state == .parked { manager.parkedFetches += 1 }
         }
     }
-    /// The reads, while `outstanding` of them wait for other shards or the disk.
-    private var unfinished: [PartitionRead] = []
+    /// The partitions that the response may include, in the order in which they are read.
+    private var reads: [PartitionRead]
+    /// The number of replies that other shards and the disk still owe.
     private var outstanding = 0
     private var deadline: DeadlineToken?
     private var isTimeUp = false
@@ -48,6 +49,10 @@ final class FetchOperation: ParkedFetch {
         self.session = session
         self.request = request
         self.context = context
+        reads = exchange(&manager.spare.reads, with: [])
+        if request.isFull {
+            for interest in context.partitions.all { reads.append(PartitionRead(interest)) }
+        }
     }
 
     var isOfFollower: Bool { request.options.replicaID >= 0 }
@@ -69,125 +74,98 @@ final class FetchOperation: ParkedFetch {
 
     // MARK: Reading
 
-    /// A read that cannot be done at once.
-    private enum LaterRead {
-        /// The records may not be in memory. `bytesBefore` are those of the partitions before this one.
-        case disk(PendingRead, bytesBefore: Int)
-        /// Another shard owns the partition. The response has space for `budget` more bytes.
-        case shard(ShardIndex, topicID: UUID, budget: Int)
-    }
-
     private func read() {
         if state == .parked { session.usage.resumeTiming() }
         state = .reading
         context.arrivedBytes = 0
         context.copies.reset()
-        var reads = exchange(&manager.spare.reads, with: [])
-        if request.isFull {
-            for interest in context.partitions.all { reads.append(PartitionRead(interest)) }
-        } else {
+        if !request.isFull {
+            reads.clear()
             context.takeDirty(into: &reads)
         }
-        readPartitions(&reads, from: 0, bytesBefore: 0)
+        readPartitions(from: 0, bytesBefore: 0)
     }
 
-    /// Reads the partitions from index `first` on.
+    /// Reads the partitions from index `first` on, except those whose last result still holds.
     ///
     /// It stops at a partition that needs the disk, and is called again when that is read. So a consumer that catches
     /// up on many partitions reads no more than its response has space for, and the syncs of producers wait behind only
     /// one of its reads.
     ///
     /// - Parameter bytesBefore: the bytes that were read from the partitions before `first`.
-    private func readPartitions(_ reads: inout [PartitionRead], from first: Int, bytesBefore: Int) {
-        var laterReads: [(index: Int, read: LaterRead)] = []
-        var next = first
+    private func readPartitions(from first: Int, bytesBefore: Int) {
+        var elsewhere = ShardBatches<ShardReads.Partition>()
         var bytes = bytesBefore
-        while next < reads.count {
-            let index = next
-            next += 1
-            let laterRead = readNow(&reads[index], bytesBefore: bytes)
-            bytes += reads[index].fetched.byteCount
-            guard let laterRead else { continue }
-            laterReads.append((index, laterRead))
-            if case .disk = laterRead { break }
-        }
-        manager.queue.countRead(by: self, partitions: next - first, bytes: bytes - bytesBefore)
-        outstanding += laterReads.count
-        guard outstanding > 0 else {
-            finishReading(&reads)
-            return
-        }
-        // The array is moved, here and on its way back. With a second reference, the next change would copy it.
-        swap(&unfinished, &reads)
-        for (index, laterRead) in laterReads {
-            switch laterRead {
-            case .disk(let pending, let bytesBefore): readFromDisk(pending, at: index, bytesBefore: bytesBefore)
-            case .shard(let owner, let topicID, let budget):
-                readOnShard(owner, at: index, topicID: topicID, budget: budget)
+        var readCount = 0
+        for index in first..<reads.count where reads[index].isDue {
+            readCount += 1
+            if let pending = readPartition(at: index, bytesBefore: bytes, elsewhere: &elsewhere) {
+                readFromDisk(pending, at: index, bytesBefore: bytes)
+                break
             }
+            bytes += reads[index].fetched.byteCount
         }
+        manager.queue.countRead(by: self, partitions: readCount, bytes: bytes - bytesBefore)
+        elsewhere.forEachBatch { owner, partitions in read(partitions, on: owner) }
+        if outstanding == 0 { finishReading() }
     }
 
     /// Reads a partition if its records are on this shard and in memory.
     ///
-    /// - Returns: what remains to be done; nil if `read` has its records or its error.
-    private func readNow(_ read: inout PartitionRead, bytesBefore: Int) -> LaterRead? {
-        let budget = max(request.limits.maximumBytes - bytesBefore, 0)
-        let wanted = read.interest.target.wanted
-        if session.identity.isRestricted, !mayRead(read.interest.target.key) {
-            read.fetched = FetchedPartition(index: wanted.index, unread: .topicAuthorizationFailed)
+    /// - Parameter elsewhere: gets the partition if another shard owns it.
+    /// - Returns: the read that the disk has to do, if any.
+    private func readPartition(
+        at index: Int, bytesBefore: Int, elsewhere: inout ShardBatches<ShardReads.Partition>
+    ) -> PendingRead? {
+        reads[index].begin()
+        let interest = reads[index].interest
+        let wanted = interest.target.wanted
+        if session.identity.isRestricted, !mayRead(interest.target.key) {
+            reads[index].fetched = FetchedPartition(index: wanted.index, unread: .topicAuthorizationFailed)
             return nil
         }
-        let (destination, topicID) = manager.locate(read.interest.target.key, using: &session.recentTopics)
+        let budget = max(request.limits.maximumBytes - bytesBefore, 0)
+        let (destination, topicID) = manager.locate(interest.target.key, using: &session.recentTopics)
         switch destination {
-        case .broker, .nobody(.notLeaderOrFollower): read.fetched.header.errorCode = .notLeaderOrFollower
-        case .nobody(let error): read.fetched = FetchedPartition(index: wanted.index, unread: error)
+        case .broker, .nobody(.notLeaderOrFollower): reads[index].fetched.header.errorCode = .notLeaderOrFollower
+        case .nobody(let error): reads[index].fetched = FetchedPartition(index: wanted.index, unread: error)
         case .here(let hosted):
-            read.source = .here(hosted)
+            reads[index].source = .here(hosted)
             // The partition is read even if the byte budget is used up: the response needs its offsets and errors.
             // The first batch of a response may exceed the budget, or a large one would block its consumer (KIP-74).
             let reader = hosted.reader(
                 wanted, request.options, budget: budget, atLeastOneBatch: bytesBefore == 0, copies: context.copies)
-            guard let pending = reader.read(into: &read.fetched, rack: request.rack) else { return nil }
-            return .disk(pending, bytesBefore: bytesBefore)
+            return reader.read(into: &reads[index].fetched, rack: request.rack)
         case .shard(let owner):
-            read.source = .shard(owner, TopicIDPartition(topicID: topicID, partition: wanted.index))
-            return .shard(owner, topicID: topicID, budget: budget)
+            reads[index].source = .shard(owner, TopicIDPartition(topicID: topicID, partition: wanted.index))
+            let partition = ShardReads.Partition(index: index, topicID: topicID, wanted: wanted, budget: budget)
+            elsewhere.append(partition, for: owner)
         }
         return nil
     }
 
     private func readFromDisk(_ pending: PendingRead, at index: Int, bytesBefore: Int) {
+        outstanding += 1
         pending.finish { [self] fetched in
             // The connection may have closed meanwhile.
             guard state == .reading else { return }
-            receive(fetched, at: index)
-            var reads = exchange(&unfinished, with: [])
-            readPartitions(&reads, from: index + 1, bytesBefore: bytesBefore + fetched.byteCount)
+            outstanding -= 1
+            reads[index].fetched = fetched
+            readPartitions(from: index + 1, bytesBefore: bytesBefore + fetched.byteCount)
         }
     }
 
-    private func readOnShard(_ owner: ShardIndex, at index: Int, topicID: UUID, budget: Int) {
-        let wanted = unfinished[index].interest.target.wanted
-        let options = request.options
-        let rack = request.rack
-        // The first partition is never left out. Otherwise a faster shard could use up the limit of every response.
-        let copies = index == 0 ? nil : context.copies
-        manager.host.call(owner, topicID, wanted.index, mustLead: false) { served, reply in
-            switch served {
-            case .success(let hosted):
-                // The owner cannot know whether its records will be the first. If they do not fit, `trim` leaves them
-                // out.
-                let reader = hosted.reader(wanted, options, budget: budget, atLeastOneBatch: true, copies: copies)
-                reader.read(rack: rack, completion: reply)
-            case .failure(let refused): reply(FetchedPartition(index: wanted.index, error: refused.error))
-            }
-        } completion: { [self] fetched in
+    private func read(_ partitions: [ShardReads.Partition], on owner: ShardIndex) {
+        outstanding += 1
+        let wanted = ShardReads(
+            partitions: partitions, options: request.options, rack: request.rack, copies: context.copies)
+        manager.host.peers.call(owner) { host, reply in
+            wanted.read(on: host, completion: reply)
+        } completion: { [self] (results: [FetchedPartition]) in
             guard state == .reading else { return }
-            receive(fetched, at: index)
-            guard outstanding == 0 else { return }
-            var reads = exchange(&unfinished, with: [])
-            finishReading(&reads)
+            outstanding -= 1
+            for position in results.indices { reads[partitions[position].index].fetched = results[position] }
+            if outstanding == 0 { finishReading() }
         }
     }
 
@@ -199,31 +177,23 @@ final class FetchOperation: ParkedFetch {
         return key.isByID || access.may(.read, on: .topic(key.name.text), in: .fetch)
     }
 
-    private func receive(_ fetched: FetchedPartition, at index: Int) {
-        unfinished[index].fetched = fetched
-        outstanding -= 1
-    }
-
     /// Responds or parks, now that all partitions are read.
-    private func finishReading(_ reads: inout [PartitionRead]) {
-        let bytes = trim(&reads)
+    private func finishReading() {
+        let bytes = trim()
         if session.isClosed {
             end()
-        } else if bytes >= request.limits.minimumBytes || !mayWait(after: &reads) {
-            respond(&reads, bytes: bytes)
+        } else if bytes >= request.limits.minimumBytes || !mayWait {
+            respond(bytes: bytes)
             end()
+            recycleReads()
             session.finishBusy()
         } else {
-            park(&reads, missing: request.limits.minimumBytes - bytes)
+            park(missing: request.limits.minimumBytes - bytes)
         }
-        // An array that grows has up to twice the capacity that it needs.
-        guard reads.capacity <= 2 * SpareFetchMemory.maximumPartitions else { return }
-        reads.clear()
-        swap(&manager.spare.reads, &reads)
     }
 
     /// Whether a fetch that has found too few bytes may wait for more.
-    private func mayWait(after reads: inout [PartitionRead]) -> Bool {
+    private var mayWait: Bool {
         if isTimeUp || request.limits.maximumWait <= .zero { return false }
         // A full request without partitions has nothing to wait for. An incremental one waits for those of its session.
         if reads.isEmpty { return !request.isFull }
@@ -235,7 +205,7 @@ final class FetchOperation: ParkedFetch {
     /// shards read at the same time, so together they may have read too much.
     ///
     /// - Returns: the number of bytes of the remaining records.
-    private func trim(_ reads: inout [PartitionRead]) -> Int {
+    private func trim() -> Int {
         var total = 0
         for index in reads.indices {
             let bytes = reads[index].fetched.byteCount
@@ -250,7 +220,7 @@ final class FetchOperation: ParkedFetch {
 
     // MARK: Waiting
 
-    private func park(_ reads: inout [PartitionRead], missing: Int) {
+    private func park(missing: Int) {
         state = .parked
         session.usage.pauseTiming()
         missingBytes = missing
@@ -259,10 +229,12 @@ final class FetchOperation: ParkedFetch {
         for index in reads.indices {
             let isUpToDate = subscribe(after: &reads[index])
             if !isUpToDate { hasMissedSomething = true }
-            // This read is discarded, so whatever the client has not been sent yet has to be read again.
+            // Whatever the client has not been sent yet belongs into the next response.
             if !isUpToDate || reads[index].hasChanges || reads[index].fetched.wasLeftOut {
                 context.markDirty(reads[index].interest)
             }
+            // Records are not kept during the wait, because they hold memory and open files.
+            if !isUpToDate || reads[index].hasFoundRecords { reads[index].discard() }
         }
         if deadline == nil {
             deadline = manager.loop.schedule(after: request.limits.maximumWait) { [self] in timeIsUp() }
@@ -327,7 +299,7 @@ final class FetchOperation: ParkedFetch {
 
     // MARK: The end
 
-    private func respond(_ reads: inout [PartitionRead], bytes: Int) {
+    private func respond(bytes: Int) {
         var head = FetchResponseBuilder.Head(reply: request.reply, sessionID: request.sessionID)
         if session.usage.meter != nil, !isOfFollower {
             let throttle = session.usage.countFetch(bytes: bytes, quotas: session.quotas)
@@ -354,15 +326,15 @@ final class FetchOperation: ParkedFetch {
             // The throttled response is empty, so the session stays as if nothing had been read.
             for index in reads.indices { context.markDirty(reads[index].interest) }
         }
-        if request.options.version >= 16 { head.nodeEndpoints = nameLeaders(in: &reads, first: included) }
+        if request.options.version >= 16 { head.nodeEndpoints = nameLeaders(first: included) }
         head.topicCount = reads.groupByTopic(first: included)
         head.partitionCount = included
         FetchResponseBuilder.write(head, reads: &reads, to: session)
-        countInMetrics(&reads, first: included)
+        countInMetrics(first: included)
     }
 
     /// Adds the leaders of partitions that another broker leads (KIP-951). Returns where these brokers are reached.
-    private func nameLeaders(in reads: inout [PartitionRead], first count: Int) -> [NodeEndpoint] {
+    private func nameLeaders(first count: Int) -> [NodeEndpoint] {
         guard (0..<count).contains(where: { reads[$0].fetched.header.errorCode != .none }) else { return [] }
         var hints = session.leaderHints
         for index in 0..<count {
@@ -389,7 +361,7 @@ final class FetchOperation: ParkedFetch {
         if !isUpToDate || read.needsResponseNow || read.fetched.byteCount > 0 { context.markDirty(interest) }
     }
 
-    private func countInMetrics(_ reads: inout [PartitionRead], first count: Int) {
+    private func countInMetrics(first count: Int) {
         let requests = session.requests
         requests.count(.none, in: .fetch)
         for index in 0..<count {
@@ -418,5 +390,11 @@ final class FetchOperation: ParkedFetch {
             context.close()
             manager.spare.context = context
         }
+    }
+
+    private func recycleReads() {
+        reads.clear()
+        // An array that grows has up to twice the capacity that it needs.
+        if reads.capacity <= 2 * SpareFetchMemory.maximumPartitions { swap(&manager.spare.reads, &reads) }
     }
 }

@@ -39,11 +39,29 @@ struct PartitionRead {
     var fetched: FetchedPartition
     /// Where its topic stands in the response, if the partitions had to be sorted for that.
     var topicRank = 0
+    /// Whether the partition was read, or is being read.
+    private var hasBegun = false
 
     init(_ interest: FetchInterest) {
         self.interest = interest
         fetched = FetchedPartition(index: interest.target.wanted.index)
     }
+
+    /// Whether the partition has to be read: it has no result yet, or has changed since that was read.
+    var isDue: Bool { !hasBegun || interest.hasMoved }
+
+    /// Prepares a read. Changes from now on make the partition due again.
+    mutating func begin() {
+        if hasBegun { discard() }
+        hasBegun = true
+        interest.hasMoved = false
+    }
+
+    /// Drops the result, which makes the partition due.
+    mutating func discard() { self = PartitionRead(interest) }
+
+    /// Whether the partition has records for the client, even if the response has no space for them.
+    var hasFoundRecords: Bool { fetched.byteCount > 0 || fetched.wasLeftOut }
 
     /// Whether the response has to be sent at once, because of an error, a diverging epoch or a better replica.
     var needsResponseNow: Bool {

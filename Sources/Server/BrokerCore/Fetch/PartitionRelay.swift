@@ -6,8 +6,8 @@ import MartletReplication
 import MartletRuntime
 
 // A fetch that waits for a partition of another shard subscribes to a stand-in for the partition on its own shard. The
-// shard that owns the partition has a relay, which sends one message for each change, however many fetches wait. The
-// first message that finds the stand-in without subscribers ends both. So a consumer that fetches again and again
+// shard that owns the partition has a relay, which sends one message for each change, however many fetches wait. Both
+// end when several messages in a row find the stand-in without subscribers. So a consumer that fetches again and again
 // reuses them, and between two shards there is at most one relay for a partition's consumers, and one for its
 // followers.
 
@@ -30,6 +30,11 @@ struct RelayKey: Hashable, Sendable {
         isForFollowers = options.replicaID >= 0
     }
 
+    func hash(into hasher: inout Hasher) { hasher.combine(_rawHashValue(seed: 0)) }
+
+    /// See `TopicIDPartition._rawHashValue(seed:)`.
+    func _rawHashValue(seed: Int) -> Int { partition._rawHashValue(seed: seed) }
+
     fileprivate func feed(of replica: Partition) -> PartitionFeed {
         isForFollowers ? replica.followers : replica.consumers
     }
@@ -51,18 +56,28 @@ final class RelayedPartition: PartitionPublisher {
     /// The partition's bounds according to the last message of its shard.
     private(set) var marks: PartitionMarks
     private var subscribers = PartitionSubscribers()
+    /// How many messages in a row have found no subscriber.
+    private var unheardMessages = 0
+    /// A consumer without a session has no subscriptions between two requests. Ending a relay and making it again would cost more
+    /// than these messages do.
+    private static let maximumUnheardMessages = 8
 
     fileprivate init(number: UInt64, marks: PartitionMarks) {
         self.number = number
         self.marks = marks
     }
 
-    func subscribe(_ subscriber: any PartitionSubscriber) { subscribers.add(subscriber) }
+    func subscribe(_ subscriber: any PartitionSubscriber) {
+        subscribers.add(subscriber)
+        unheardMessages = 0
+    }
+
     func unsubscribe(_ subscriber: any PartitionSubscriber) { subscribers.remove(subscriber) }
-    fileprivate var isIdle: Bool { subscribers.members.isEmpty }
+    fileprivate var isAbandoned: Bool { unheardMessages >= RelayedPartition.maximumUnheardMessages }
 
     fileprivate func moved(to marks: PartitionMarks, bytes: Int) {
         self.marks = marks
+        if subscribers.members.isEmpty { unheardMessages += 1 }
         for subscriber in subscribers.members { subscriber.partitionMoved(bytes: bytes) }
     }
 
@@ -82,18 +97,15 @@ final class PartitionRelay: PartitionSubscriber {
     private let key: RelayKey
     /// The number of that stand-in.
     fileprivate var number: UInt64
-    private let send: Peers<PartitionRelays>.Sender
     private unowned let relays: PartitionRelays
 
     fileprivate init(
-        _ replica: Partition, key: RelayKey, number: UInt64, home: ShardIndex,
-        send: @escaping Peers<PartitionRelays>.Sender, relays: PartitionRelays
+        _ replica: Partition, key: RelayKey, number: UInt64, home: ShardIndex, relays: PartitionRelays
     ) {
         self.replica = replica
         self.key = key
         self.number = number
         self.home = home
-        self.send = send
         self.relays = relays
     }
 
@@ -104,11 +116,11 @@ final class PartitionRelay: PartitionSubscriber {
     }
 
     func partitionMoved(bytes: Int) {
-        send { [key, number, marks] in $0.moved(key, number: number, to: marks, bytes: bytes) }
+        relays.peers.send(home) { [key, number, marks] in $0.moved(key, number: number, to: marks, bytes: bytes) }
     }
 
     func partitionClosed() {
-        send { [key, number] in $0.ended(key, number: number) }
+        relays.peers.send(home) { [key, number] in $0.ended(key, number: number) }
         relays.closed(key)
     }
 }
@@ -116,7 +128,7 @@ final class PartitionRelay: PartitionSubscriber {
 /// Connects the fetches of one shard with the partitions of the others.
 final class PartitionRelays {
     private let host: PartitionHost
-    private let peers: Peers<PartitionRelays>
+    fileprivate let peers: Peers<PartitionRelays>
     /// The stand-ins for partitions of other shards.
     private var standIns: [RelayKey: RelayedPartition] = [:]
     private var nextStandInNumber: UInt64 = 1
@@ -154,14 +166,12 @@ final class PartitionRelays {
 
     fileprivate func moved(_ key: RelayKey, number: UInt64, to marks: PartitionMarks, bytes: Int) {
         guard let standIn = standIns[key], standIn.number == number else { return }
-        if standIn.isIdle {
-            standIns[key] = nil
-            let home = peers.index
-            let owner = host.environment.owner(of: key.partition.topicID, key.partition.partition)
-            peers.send(owner) { $0.endRelay(key, to: home) }
-        } else {
-            standIn.moved(to: marks, bytes: bytes)
-        }
+        standIn.moved(to: marks, bytes: bytes)
+        guard standIn.isAbandoned else { return }
+        standIns[key] = nil
+        let home = peers.index
+        let owner = host.environment.owner(of: key.partition.topicID, key.partition.partition)
+        peers.send(owner) { $0.endRelay(key, to: home) }
     }
 
     fileprivate func ended(_ key: RelayKey, number: UInt64) {
@@ -189,8 +199,7 @@ final class PartitionRelays {
     }
 
     private func addRelay(of replica: Partition, key: RelayKey, to home: ShardIndex, number: UInt64) -> PartitionRelay {
-        let relay = PartitionRelay(
-            replica, key: key, number: number, home: home, send: peers.sender(home), relays: self)
+        let relay = PartitionRelay(replica, key: key, number: number, home: home, relays: self)
         relays[key, default: []].append(relay)
         key.feed(of: replica).subscribe(relay)
         return relay

@@ -56,6 +56,9 @@ extension BrokerReport {
         }
         counter("ticks", help: "Iterations of a shard's event loop.") { Double($0.ticks) }
         counter("busy_seconds", help: "Time that a shard was not waiting.") { Double($0.busyNanoseconds) / 1e9 }
+        counter("messages", help: "Messages that a shard has received from other shards and threads.") {
+            Double($0.messagesReceived)
+        }
         counter("socket_reads", help: "Calls to receive.") { Double($0.reads) }
         counter("socket_writes", help: "Calls to send.") { Double($0.writes) }
         counter("socket_file_writes", help: "Calls to send from a file.") { Double($0.fileWrites) }
@@ -65,6 +68,8 @@ extension BrokerReport {
         counter("starvations", help: "Times that a connection was not read, because the memory budget was used up.") {
             Double($0.starvations)
         }
+        writer.begin("martlet_shard_threads", .gauge, "Threads that run shards now. Under a light load they share one.")
+        writer.sample(Set(shards.map(\.loop.threadIndex)).count)
     }
 
     private func writeTickTimes(to writer: inout ExpositionWriter) {

@@ -72,7 +72,7 @@ package final class BrokerShard {
 
     /// Receives the mailboxes of the other threads. This is the first message that a shard gets.
     package func attach(peers: [Mailbox<ShardMessage>], control: Mailbox<ControlMessage>) {
-        mesh.connect(self, peers.map { mailbox in { call in mailbox.post(.call(call)) } })
+        mesh.connect(self, mailboxes: peers)
         controllerChannel.control = control
         partitions.startMaintenance()
         if mesh.index == 0 {
@@ -101,14 +101,7 @@ package final class BrokerShard {
     }
 
     /// Handles the messages of other threads from now on. The inbox owns the shard.
-    package func open(_ inbox: Inbox<ShardMessage>) { inbox.open { self.receive($0) } }
-
-    private func receive(_ message: ShardMessage) {
-        switch message {
-        case .metadata(let update): apply(update)
-        case .call(let body): body(self)
-        }
-    }
+    package func open(_ inbox: Inbox<ShardMessage>) { inbox.open { $0.body(self) } }
 
     /// Ends a tick. Coordinators stage their batches first, so that they are written with those of producers. Woken
     /// fetches read after the writes, and so find the new records. The memory of staged batches is freed last.
@@ -130,8 +123,9 @@ package final class BrokerShard {
 
     // MARK: Metadata
 
-    /// Applies new metadata, and notifies the control plane when the partitions reflect it.
-    private func apply(_ update: MetadataUpdate) {
+    /// Applies new metadata, and notifies the control plane when the partitions reflect it. Updates have to
+    /// arrive in the order in which they were made.
+    package func apply(_ update: MetadataUpdate) {
         let delta = update.delta
         environment.lostBrokers.update(from: view.image, to: delta.image, changed: delta.changedBrokers)
         let haveSettingsChanged = view.update(delta)

@@ -71,18 +71,17 @@ public final class PartitionHost {
     }
 
     private func deliver(_ acknowledgements: [Acknowledgement], to events: any PartitionEvents) {
-        var elsewhere: [Acknowledgement] = []
+        var elsewhere = ShardBatches<Acknowledgement>()
         for acknowledgement in acknowledgements {
             if acknowledgement.token.shard == peers.index {
                 events.acknowledged(acknowledgement)
             } else {
-                elsewhere.append(acknowledgement)
+                elsewhere.append(acknowledgement, for: acknowledgement.token.shard)
             }
         }
-        if elsewhere.isEmpty { return }
-        for (home, group) in Dictionary(grouping: elsewhere, by: \.token.shard) {
+        elsewhere.forEachBatch { home, batch in
             peers.send(home) { host in
-                for acknowledgement in group { host.events?.acknowledged(acknowledgement) }
+                for acknowledgement in batch { host.events?.acknowledged(acknowledgement) }
             }
         }
     }

@@ -109,7 +109,7 @@ public struct PartitionFollower {
         if log.acknowledgeableOffset >= log.logEndOffset {
             resources.loop.perform { hosted.following.stored(upTo: log.followedOffset) }
         }
-        resources.loop.requestTick()
+        resources.loop.requestEndOfTick()
     }
 
     /// A leader that recovers follows the bucket.

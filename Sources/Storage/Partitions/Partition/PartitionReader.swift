@@ -64,11 +64,9 @@ public struct PartitionReader {
     }
 
     /// Reads the partition, and calls `completion` at once unless that needs the disk.
-    ///
-    /// - Parameter rack: as for `read(into:rack:)`.
-    public func read(rack: Name? = nil, completion: @escaping (FetchedPartition) -> Void) {
+    public func read(completion: @escaping (FetchedPartition) -> Void) {
         var fetched = FetchedPartition(index: wanted.index)
-        if let pending = read(into: &fetched, rack: rack) {
+        if let pending = read(into: &fetched, rack: nil) {
             pending.finish(completion: completion)
         } else {
             completion(fetched)

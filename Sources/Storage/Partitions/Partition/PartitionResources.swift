@@ -44,8 +44,10 @@ final class PartitionResources {
         self.configuration = configuration
         self.directoryManagers = directoryManagers
         let logs = configuration.atStart.logs
+        // The partitions of a request are spread over the shards, so each sees only its share of them.
+        let fewestLogs = (logs.fewestBufferedPartitions + environment.shardCount - 1) / environment.shardCount
         let limits = WriteBehindLimits(
-            bufferBytes: logs.writeBufferBytes / environment.shardCount, fewestLogs: logs.fewestBufferedPartitions,
+            bufferBytes: logs.writeBufferBytes / environment.shardCount, fewestLogs: fewestLogs,
             openFiles: max(environment.openFileLimit / environment.shardCount, 16))
         disk = DiskScheduler(shard: loop, threads: environment.diskThreads, limits: limits)
         refusedBatches = RefusedBatches(loop: loop)

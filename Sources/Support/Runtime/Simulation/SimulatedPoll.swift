@@ -5,12 +5,11 @@ import Glibc
 final class SimulatedPoll {
     private struct Watch {
         let descriptor: Int32
-        /// nil for the waker.
-        let socket: SimulatedNetwork.Socket?
+        let socket: SimulatedNetwork.Socket
         var events: UInt32
         let key: SlotKey
 
-        var isOpen: Bool { socket?.polled.isOpen ?? true }
+        var isOpen: Bool { socket.polled.isOpen }
     }
 
     private let network: SimulatedNetwork
@@ -27,10 +26,11 @@ final class SimulatedPoll {
     }
 
     func add(_ descriptor: Int32, _ events: UInt32, _ key: SlotKey) {
-        let socket = descriptor == waker.descriptor ? nil : network.socket(descriptor)
-        precondition(descriptor == waker.descriptor || socket != nil, "a simulated loop waits for a real descriptor")
-        socket?.polled.poll = self
-        socket?.polled.mayHaveEvents = true
+        guard let socket = network.socket(descriptor) else {
+            preconditionFailure("a simulated loop waits for a real descriptor")
+        }
+        socket.polled.poll = self
+        socket.polled.mayHaveEvents = true
         watches.append(Watch(descriptor: descriptor, socket: socket, events: events, key: key))
     }
 
@@ -39,7 +39,7 @@ final class SimulatedPoll {
             preconditionFailure("a poll does not know a descriptor that is registered")
         }
         watches[index].events = events
-        watches[index].socket?.polled.mayHaveEvents = true
+        watches[index].socket.polled.mayHaveEvents = true
     }
 
     func remove(_ descriptor: Int32) { watches.removeAll { $0.descriptor == descriptor } }
@@ -47,7 +47,7 @@ final class SimulatedPoll {
     var hasEvents: Bool { watches.contains { events(of: $0) != 0 } }
 
     private func events(of watch: Watch) -> UInt32 {
-        guard let socket = watch.socket else { return waker.isSignalled ? EventPoll.input : 0 }
+        let socket = watch.socket
         let polled = socket.polled
         guard polled.mayHaveEvents, polled.isOpen else { return 0 }
         let events = network.events(of: socket) & (watch.events | EventPoll.trouble)
@@ -59,6 +59,7 @@ final class SimulatedPoll {
     func collect(into buffer: UnsafeMutablePointer<epoll_event>) -> Int {
         // As in the kernel, a descriptor that is closed is forgotten.
         watches.removeAll { !$0.isOpen }
+        guard !watches.isEmpty else { return 0 }
         let first = network.choice(among: watches.count)
         var count: Int32 = 0
         for index in watches.indices where count < EventPoll.capacity {

@@ -156,7 +156,10 @@ final class SimulatedLoop: Stepper {
         }
         switch state {
         case .new(let start): state = .running(start(poll))
-        case .running(let eventLoop): if !eventLoop.tick() { state = .ended }
+        case .running(let eventLoop) where eventLoop.isStopping:
+            eventLoop.end()
+            state = .ended
+        case .running(let eventLoop): eventLoop.tick(at: .current(), eventCount: eventLoop.poll.wait(milliseconds: 0))
         case .ended: break
         }
     }

@@ -170,7 +170,6 @@ public final class Simulation {
             SimulatedLoop(name: name, waker, network) { poll in
                 let eventLoop = EventLoop(name: name, options: options, waker: waker, poll: EventPoll(poll))
                 body(eventLoop)
-                eventLoop.begin()
                 return eventLoop
             })
     }

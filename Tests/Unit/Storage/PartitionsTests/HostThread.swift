@@ -17,7 +17,7 @@ final class HostThread {
     static let topicID = UUID(high: 2, low: 2)
 
     let path = "/tmp/martlet-partitions-\(UInt64.random(in: 0 ... .max))"
-    private let mailbox: Mailbox<@Sendable (PartitionHost) -> Void>
+    private let mailbox: Mailbox<ShardCall<PartitionHost>>
     private let handle: EventLoopHandle
     private let directoryManager: LogDirectoryManager
     private let diskThreads: DiskThreads
@@ -41,7 +41,7 @@ final class HostThread {
             directories: [place], diskThreads: [diskThreads], openFileLimit: 100, progress: OpeningProgress())
         let change = try ClusterDelta(base: .empty, snapshot: HostThread.metadata(replicas: [2, 1]))
         (handle, mailbox) = try EventLoop.start(
-            name: "shard", receiving: (@Sendable (PartitionHost) -> Void).self
+            name: "shard", receiving: ShardCall<PartitionHost>.self
         ) { loop, inbox in
             let mesh = ShardMesh<PartitionHost>(index: 0, loop: loop)
             let host = PartitionHost(
@@ -49,13 +49,12 @@ final class HostThread {
                 directoryManagers: [directoryManager], peers: mesh.peers { $0 },
                 series: TopicSeries(maximumTopics: 1, maximumPartitions: 1)
             )
-            let mailbox = inbox.mailbox
-            mesh.connect(host, [{ message in mailbox.post(message) }])
+            mesh.connect(host, mailboxes: [inbox.mailbox])
             loop.onEndOfTick {
                 host.finishTick()
                 host.freeTickMemory()
             }
-            host.apply(change) { inbox.open { $0(host) } }
+            host.apply(change) { inbox.open { $0.body(host) } }
         }
         self.directoryManager = directoryManager
         self.diskThreads = diskThreads
@@ -83,10 +82,10 @@ final class HostThread {
     }
 
     /// Runs code on the shard.
-    func run(_ action: @escaping @Sendable (PartitionHost) -> Void) { mailbox.post(action) }
+    func run(_ action: @escaping @Sendable (PartitionHost) -> Void) { mailbox.post(.call(action)) }
 
     func call(_ action: @escaping @Sendable (HostedPartition) -> Void) {
-        mailbox.post { host in
+        run { host in
             guard let hosted = host.topics.hosted(HostThread.topicID, 0) else {
                 preconditionFailure("the partition is open before the first message is taken")
             }

@@ -1,20 +1,20 @@
 import MartletBytes
-import MartletRuntime
-import Synchronization
 import Testing
 
 @testable import MartletBrokerCore
 @testable import MartletPartitions
 @testable import MartletReplication
+@testable import MartletRuntime
 
 @Suite struct PartitionRelayTests {
     /// A read of another shard ends while the partition gets a new leader epoch.
     @Test func aSubscriptionThatCrossesTheEndOfItsRelayDoesNotSilenceTheNextOne() throws {
         let (thread, notified) = (try HostThread(), try Rendezvous<Int>())
         thread.run { host in
-            let (mesh, messages) = (ShardMesh<PartitionRelays>(index: 0, loop: host.resources.loop), Messages())
+            let mesh = ShardMesh<PartitionRelays>(index: 0, loop: host.resources.loop)
+            let messages = host.resources.loop.makeMailbox(of: ShardCall<PartitionRelays>.self) { _ in }
             let (relays, fetch) = (PartitionRelays(host: host, peers: mesh.peers { $0 }), Subscriber())
-            mesh.connect(relays, [{ message in messages.queue.withLock { $0.append(message) } }])
+            mesh.connect(relays, mailboxes: [messages])
             let feed = host.topics.hosted(HostThread.topicID, 0)?.replica.consumers
             let key = RelayKey(
                 partition: TopicIDPartition(topicID: HostThread.topicID, partition: 0),
@@ -38,11 +38,15 @@ import Testing
     }
 }
 
-private final class Messages: Sendable {
-    let queue = Mutex<[@Sendable (PartitionRelays) -> Void]>([])
-
-    func deliver(to relays: PartitionRelays) {
-        while let message = queue.withLock({ $0.isEmpty ? nil : $0.removeFirst() }) { message(relays) }
+extension Mailbox<ShardCall<PartitionRelays>> {
+    /// Runs the waiting messages, and those that they cause, before the event loop gets to them.
+    fileprivate func deliver(to relays: PartitionRelays) {
+        var messages: [Message]
+        repeat {
+            messages = []
+            queue.drain(into: &messages)
+            for message in messages { message.body(relays) }
+        } while !messages.isEmpty
     }
 }
 

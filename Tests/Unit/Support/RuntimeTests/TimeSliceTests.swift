@@ -45,13 +45,14 @@ import Testing
     }
 
     @Test func ticksAreCountedByTheirCPUTime() {
-        var (times, readings) = (TickTimes(), 0)
+        var (clock, times, readings) = (ThreadCPUClock(), TickTimes(), 0)
         // The second tick ends too soon for a reading, and the fourth has waited for a processor.
         for (endUs, cpuMs) in [(0, 100), (500, 100), (60_000, 151), (900_000, 152)] as [(Int64, Int64)] {
-            times.note(MonotonicTime(nanoseconds: endUs * 1_000)) {
+            let used = clock.lap(at: MonotonicTime(nanoseconds: endUs * 1_000)) {
                 readings += 1
                 return .milliseconds(cpuMs)
             }
+            if let used { times.record(used) }
         }
         #expect(readings == 3)
         #expect(times.total == .milliseconds(52))
