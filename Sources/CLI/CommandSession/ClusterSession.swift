@@ -173,8 +173,8 @@ package final class ClusterSession {
         if error.isOfConnection, let address = outage.unreachedAddress {
             return """
                 The cluster at \(options.bootstrap.argumentText) tells clients to connect to \("\(address)".printable), where no \
-                broker responds. If that broker runs, its --advertise (advertised.listeners) is wrong for this machine; \
-                '\(hint("martlet doctor"))' checks it.
+                broker responds. If that broker runs, it is cut off from the others, or its --advertise \
+                (advertised.listeners) is wrong for this machine; '\(hint("martlet doctor"))' checks both.
                 """
         }
         switch error.code {

@@ -24,7 +24,7 @@ package struct OutgoingRequest {
     /// For how long the request lets the broker wait before it responds, as a fetch does.
     package var maximumWait = Interval.zero
     /// The sender's note of why it chose this broker, for `BrokerConnection.abandonRequests`.
-    package var route: Any?
+    package var route: (any RequestRoute)?
     private let body: Body
     /// Called once.
     package let complete: (Result<ReceivedResponse, RequestError>) -> Void
@@ -84,3 +84,6 @@ package struct ReceivedResponse {
 
     package var body: UnsafeRawBufferPointer { UnsafeRawBufferPointer(mutableBody) }
 }
+
+/// Why a sender has chosen the broker of a request. A connection only keeps it, since the reasons belong to the layer above.
+package protocol RequestRoute {}

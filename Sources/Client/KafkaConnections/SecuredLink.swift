@@ -171,8 +171,10 @@ package final class SecuredLink: ClientLink, FrameReceiver {
         case (.invalidFrameLength(0x1503_0000...0x1503_FFFF), 0):
             return .refused("the listener speaks TLS: security.protocol must be SSL or SASL_SSL")
         case (.closedByPeer, 0), (.failed, 0):
-            guard let tls else { return .passing("\(reason.text) (does the listener want TLS?)") }
-            return .passing(reason.text + (tls.isEstablished ? "" : " (is it a listener without TLS?)"))
+            // A broker that is cut off from its cluster also closes new connections.
+            let isolation = "or is the broker cut off?"
+            guard let tls else { return .passing("\(reason.text) (does the listener want TLS, \(isolation))") }
+            return .passing(reason.text + (tls.isEstablished ? "" : " (is it a listener without TLS, \(isolation))"))
         case (.closedByPeer, 1) where securer.login == nil, (.failed, 1) where securer.login == nil:
             securer.rebuffs? += 1
             guard securer.rebuffs ?? 0 >= 3 else { return .passing(reason.text) }

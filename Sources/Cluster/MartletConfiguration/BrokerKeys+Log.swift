@@ -50,7 +50,8 @@ extension BrokerSetting<Int64> {
     public static let walBufferMinPartitions = Self(
         int(
             "martlet.wal.buffer.min.partitions", 5, .atLeast(1),
-            about: "Fewest partitions, of all shards together, that are written at once if their batches are buffered."))
+            about: "Fewest partitions, of all shards together, that are written at once if their batches are buffered.")
+    )
 }
 
 extension BrokerSetting<Bool> {

@@ -103,6 +103,8 @@ public struct FileError: Error, Sendable, Equatable {
     public var isOutOfDescriptors: Bool { code == 23 || code == 24 }
     /// Out of space or of descriptors: nothing is broken, and a later attempt may succeed.
     public var isTransient: Bool { isOutOfSpace || isOutOfDescriptors }
+    /// EIO or EROFS: the device or its file system is broken.
+    public var isDiskFailure: Bool { code == 5 || code == 30 }
     /// ENOENT.
     public var isMissing: Bool { code == 2 }
     /// ENOTDIR: what the path has above its last part is a file.

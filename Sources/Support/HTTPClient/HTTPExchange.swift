@@ -149,24 +149,19 @@ public final class HTTPExchange {
         let server = request.server
         let proxy = request.proxy
         if case .notMade = lookup { settings.stops_at_lookup = [server, proxy].contains { $0?.needsResolver == true } }
-        let texts =
-            [
-                request.url, request.tls.authorities, request.tls.certificate, request.tls.key, request.method,
-                request.authorities, lookup.addressEntry(of: server), lookup.addressEntry(of: proxy),
-            ] + lines
-        handle = HTTPExchange.withCStrings(texts) { texts in
-            settings.url = texts[0]
-            settings.authorities = texts[1]
-            settings.certificate = texts[2]
-            settings.key = texts[3]
-            settings.method = texts[4]
-            settings.authorities_text = texts[5]
-            settings.server_addresses = texts[6]
-            settings.proxy_addresses = texts[7]
-            return (Array(texts[8...]) + [nil]).withUnsafeBufferPointer { headers in
-                settings.headers = headers.baseAddress
-                return martlet_curl_begin(library, number, &settings)
-            }
+        let strings = CStrings()
+        settings.url = strings.add(request.url)
+        settings.authorities = strings.add(request.tls.authorities)
+        settings.certificate = strings.add(request.tls.certificate)
+        settings.key = strings.add(request.tls.key)
+        settings.method = strings.add(request.method)
+        settings.authorities_text = strings.add(request.authorities)
+        settings.server_addresses = strings.add(lookup.addressEntry(of: server))
+        settings.proxy_addresses = strings.add(lookup.addressEntry(of: proxy))
+        let headers = lines.map(strings.add) + [nil]
+        handle = headers.withUnsafeBufferPointer { headers in
+            settings.headers = headers.baseAddress
+            return withExtendedLifetime(strings) { martlet_curl_begin(library, number, &settings) }
         }
         return handle != nil
     }
@@ -226,20 +221,20 @@ public final class HTTPExchange {
         self.completion = nil
         completion?(outcome)
     }
+}
 
-    /// Calls `body` with the texts as C strings, which are valid until it returns.
-    private static func withCStrings<Result>(
-        _ texts: [String?], _ body: ([UnsafePointer<CChar>?]) -> Result
-    ) -> Result {
-        var bytes: [CChar] = []
-        var starts: [Int?] = []
-        for text in texts {
-            starts.append(text == nil ? nil : bytes.count)
-            if let text { bytes += text.utf8CString }
-        }
-        return bytes.withUnsafeBufferPointer { buffer in
-            body(starts.map { start in start.flatMap { start in buffer.baseAddress.map { $0 + start } } })
-        }
+/// Copies of texts for a C function. They are valid as long as this object is.
+private final class CStrings {
+    private var copies: [UnsafeMutableBufferPointer<CChar>] = []
+
+    deinit { for copy in copies { copy.deallocate() } }
+
+    func add(_ text: String?) -> UnsafePointer<CChar>? {
+        guard let characters = text?.utf8CString else { return nil }
+        let copy = UnsafeMutableBufferPointer<CChar>.allocate(capacity: characters.count)
+        _ = copy.initialize(from: characters)
+        copies.append(copy)
+        return UnsafePointer(copy.baseAddress)
     }
 }
 

@@ -4,37 +4,12 @@ import MartletKafkaProtocol
 import MartletNetworking
 
 extension Client {
-    /// A fetch waits on the broker for data, and a broker serves a connection's requests one after another: it gets a
-    /// connection of its own, so that nothing else waits behind it.
-    package enum Purpose: Hashable {
-        case general
-        case fetch
-        /// Joining a group waits for its other members.
-        case group
-        /// The requests of `SilenceMonitor`.
-        case probe
-    }
-
-    /// A connection to a bootstrap server may have reached any broker, so it is never used as that of a certain one.
-    struct ConnectionKey: Hashable {
-        let endpoint: BrokerAddress
-        let purpose: Purpose
-        /// Nil for a bootstrap server.
-        var node: Int32?
-        var clusterID: String?
-
-        var expectedBroker: BrokerIdentity? {
-            guard let clusterID, let node else { return nil }
-            return BrokerIdentity(clusterID: clusterID, nodeID: node)
-        }
-    }
-
     /// Sends a request once, to the broker that `destination` means now.
     ///
     /// - Parameter route: nil if the request is to wait for that broker even while it is silent.
     /// - Throws: what kept it from being sent; `request.complete` is not called then.
     func transmit(
-        _ request: OutgoingRequest, to destination: Destination, route: Route?, purpose: Purpose = .general
+        _ request: OutgoingRequest, to destination: Destination, route: Route?, purpose: ConnectionPurpose = .general
     ) throws(ClientError) {
         guard !isClosed else { throw ClientError(.closed, "the client is closed") }
         guard let connection = connection(for: destination, purpose) else {
@@ -49,7 +24,7 @@ extension Client {
 
     // MARK: The choice of a broker
 
-    private func connection(for destination: Destination, _ purpose: Purpose) -> BrokerConnection? {
+    private func connection(for destination: Destination, _ purpose: ConnectionPurpose) -> BrokerConnection? {
         switch destination {
         case .any: return best(of: candidates(for: purpose))
         case .controller:
@@ -63,7 +38,7 @@ extension Client {
     }
 
     /// The connections to the known brokers. If none of them works, also those to the bootstrap servers.
-    func candidates(for purpose: Purpose) -> [BrokerConnection] {
+    func candidates(for purpose: ConnectionPurpose) -> [BrokerConnection] {
         let known = metadata.brokers.values.map { connection(to: $0, purpose) }
         guard known.allSatisfy(\.isUnresponsive) else { return known }
         return known + configuration.bootstrapServers.map { connection(ConnectionKey(endpoint: $0, purpose: purpose)) }
@@ -73,14 +48,14 @@ extension Client {
     func best(of candidates: [BrokerConnection]) -> BrokerConnection? {
         let silent = endpoints(where: \.isSilent)
         let ready = endpoints(where: \.isReady)
-        /// In the order of their weight; less is better.
-        func drawbacks(_ connection: BrokerConnection) -> [Int] {
-            [
-                connection.isUnresponsive ? 1 : 0, silent.contains(connection.endpoint) ? 1 : 0, connection.rank,
-                ready.contains(connection.endpoint) ? 0 : 1, connection.load,
-            ]
-        }
-        return candidates.shuffled(using: &generator).min { drawbacks($0).lexicographicallyPrecedes(drawbacks($1)) }
+        // Each criterion decides only among the connections that the earlier ones have left.
+        var best = candidates.shuffled(using: &generator)
+        best.prefer { !$0.isUnresponsive }
+        best.prefer { !silent.contains($0.endpoint) }
+        let bestRank = best.map(\.rank).min()
+        best.prefer { $0.rank == bestRank }
+        best.prefer { ready.contains($0.endpoint) }
+        return best.min { $0.load < $1.load }
     }
 
     private func endpoints(where isIncluded: (BrokerConnection) -> Bool) -> Set<BrokerAddress> {
@@ -89,11 +64,11 @@ extension Client {
 
     // MARK: Opening and closing
 
-    private func key(of broker: ClusterMetadata.Broker, _ purpose: Purpose) -> ConnectionKey {
+    private func key(of broker: ClusterMetadata.Broker, _ purpose: ConnectionPurpose) -> ConnectionKey {
         ConnectionKey(endpoint: broker.endpoint, purpose: purpose, node: broker.nodeId, clusterID: metadata.clusterId)
     }
 
-    private func connection(to broker: ClusterMetadata.Broker, _ purpose: Purpose) -> BrokerConnection {
+    private func connection(to broker: ClusterMetadata.Broker, _ purpose: ConnectionPurpose) -> BrokerConnection {
         connection(key(of: broker, purpose))
     }
 
@@ -144,4 +119,12 @@ extension Client {
 
 extension BrokerConnection {
     fileprivate var isUnresponsive: Bool { hasFailed || isSilent }
+}
+
+extension [BrokerConnection] {
+    /// Keeps only the connections that meet the condition, unless none does.
+    fileprivate mutating func prefer(_ isPreferred: (BrokerConnection) -> Bool) {
+        let preferred = filter(isPreferred)
+        if !preferred.isEmpty { self = preferred }
+    }
 }

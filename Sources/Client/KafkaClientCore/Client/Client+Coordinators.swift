@@ -41,7 +41,7 @@ extension Client {
     /// - Parameter versions: those that `request` can be said in.
     func callCoordinator<Request: KafkaRequest>(
         of key: CoordinatorKey, _ request: Request, timeout: Interval, versions: ClosedRange<Int16> = Request.versions,
-        purpose: Purpose = .general,
+        purpose: ConnectionPurpose = .general,
         adapt: @escaping (_ request: inout Request, _ version: Int16) -> Void = { (_, _) in },
         completion: @escaping (Result<Request.Response, ClientError>) -> Void
     ) {

@@ -66,7 +66,7 @@ extension Client {
     package func attempt<Request: KafkaRequest>(
         _ request: Request, to destination: Destination, route: Route? = nil, timeout: Interval,
         maximumWait: Interval = .zero,
-        versions: ClosedRange<Int16> = Request.versions, purpose: Purpose = .general,
+        versions: ClosedRange<Int16> = Request.versions, purpose: ConnectionPurpose = .general,
         adapt: @escaping (_ request: inout Request, _ version: Int16) -> Void = { (_, _) in },
         completion: @escaping (Result<Request.Response, ClientError>) -> Void
     ) {

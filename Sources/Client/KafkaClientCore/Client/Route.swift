@@ -1,8 +1,9 @@
 import MartletBytes
+import MartletKafkaConnections
 import MartletKafkaProtocol
 
 /// Why a request goes to its broker. If that broker is silent, `SilenceMonitor` sees by this whether another one can serve it now.
-package struct Route {
+package struct Route: RequestRoute {
     enum Role {
         case anyBroker
         case leader(of: [TopicPartition])

@@ -162,12 +162,15 @@ final class SilenceMonitor {
         func isAnother(_ node: Int32?) -> Bool { node != nil && node != stall.node }
         switch route.role {
         case .anyBroker:
-            let hasLeftCluster = stall.node.map { client.metadata.brokers[$0] == nil } ?? false
-            let isOverdue = stall.silence >= episode?.resendThreshold ?? Self.threshold
-            return !stall.isSent || hasLeftCluster || (route.isRepeatable && isOverdue)
+            guard stall.isSent else { return true }
+            if let node = stall.node, client.metadata.brokers[node] == nil { return true }
+            let resendThreshold = episode?.resendThreshold ?? Self.threshold
+            return route.isRepeatable && stall.silence >= resendThreshold
         case .leader(let partitions):
             let movedCount = partitions.count { isAnother(client.metadata.leader(of: $0)?.nodeId) }
-            return movedCount > 0 && (!stall.isSent || route.isRepeatable || movedCount == partitions.count)
+            guard movedCount > 0 else { return false }
+            let mayBeExecutedTwice = stall.isSent && movedCount < partitions.count
+            return route.isRepeatable || !mayBeExecutedTwice
         case .coordinator(let key):
             return isAnother(client.knownCoordinator(of: key))
         }

@@ -264,8 +264,8 @@ final class PartitionOpener {
                 ])
         }
         partition.hasFailedToOpen = !error.isTransient
-        // EIO or EROFS. A dead disk without partitions has no other write that fails, and would get all new ones.
-        if partition.isNew, [5, 30].contains(error.code) { resources.directoryFailed(partition.directory, error) }
+        // A dead disk without partitions has no other write that fails, and would get all new ones.
+        if partition.isNew, error.isDiskFailure { resources.directoryFailed(partition.directory, error) }
         goOffline(partition)
         guard error.isTransient, !partition.isDeleted else { return }
         if error.isOutOfSpace { resources.freeSpace(in: partition.directory) }

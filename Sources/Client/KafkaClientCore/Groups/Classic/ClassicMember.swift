@@ -104,7 +104,7 @@ final class ClassicMember: GroupMember {
     /// Sends a request to the coordinator once; by default on a connection where nothing else waits behind a rebalance.
     private func sendToCoordinator<Request: KafkaRequest>(
         _ request: Request, timeout: Interval,
-        purpose: Client.Purpose = .group, adapt: @escaping (inout Request, Int16) -> Void = { (_, _) in },
+        purpose: ConnectionPurpose = .group, adapt: @escaping (inout Request, Int16) -> Void = { (_, _) in },
         completion: @escaping (Result<Request.Response, ClientError>) -> Void
     ) {
         client.callCoordinator(
