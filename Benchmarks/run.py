@@ -29,6 +29,7 @@ BENCHMARKS = {
     "request-cost": "broker.request_cost",
     "scale": "storage.scale",
     "scrubber": "storage.scrubber",
+    "shards": "shards.shards",
     "startup": "broker.startup",
     "swift-client": "client.swift_client",
     "swift-streams": "streams.swift_streams",
@@ -45,7 +46,7 @@ def run(name, arguments):
     options = parser.parse(arguments)
     brokers.Martlet.binary = options.binary
     # Unlike in the tests, a broker has its default number of shards.
-    brokers.Martlet.base_settings = {}
+    brokers.Martlet.base_settings = dict(setting.split("=", 1) for setting in options.set)
     sys.stdout.reconfigure(line_buffering=True)
     benchmark.main(options)
 

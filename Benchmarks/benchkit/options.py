@@ -19,6 +19,13 @@ class Parser(argparse.ArgumentParser):
         self.add_argument(
             "--binary", default=str(RELEASE_BINARY), help="the program to measure; by default the release"
         )
+        self.add_argument(
+            "--set",
+            action="append",
+            default=[],
+            metavar="KEY=VALUE",
+            help="a setting of Martlet's brokers, unless the benchmark chooses it, such as martlet.shards=8",
+        )
         self.add_argument("--tiny", action="store_true", help="only try the benchmark: its figures then mean nothing")
 
     def add_size(self, flag, default, *, tiny, help=""):

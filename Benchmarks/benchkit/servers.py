@@ -12,6 +12,7 @@ import urllib.request
 from pathlib import Path
 
 from benchkit.usage import cpu_seconds, status_kibibytes
+from testkit.brokers import Martlet
 from testkit.cli import call
 from testkit.paths import ROOT
 from testkit.waiting import wait_until
@@ -44,6 +45,7 @@ class Broker:
     def __init__(self, binary, data, *settings, prefix=(), serves_http=True):
         self.binary = binary
         self.data = data
+        settings = [*(f"{key}={value}" for key, value in Martlet.base_settings.items()), *settings]
         if serves_http:
             settings = ["martlet.http.listeners=127.0.0.1:0", *settings]
         command = [*prefix, binary, "server", "--listen", "127.0.0.1:0", "--data", data]

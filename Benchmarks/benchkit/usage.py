@@ -23,3 +23,18 @@ def status_kibibytes(pid, field):
 
 def peak_resident_bytes(pid):
     return status_kibibytes(pid, "VmHWM") * 1024
+
+
+def sleep_count(pid):
+    """How often the threads of the process have gone to sleep. Threads that have ended do not count."""
+    texts = [status.read_text() for status in Path(f"/proc/{pid}/task").glob("*/status")]
+    return sum(int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", text, re.M)[1]) for text in texts)
+
+
+def thread_cpu_seconds(pid):
+    """The processor time of each thread, by its id and its name."""
+    threads = Path(f"/proc/{pid}/task").iterdir()
+    return {
+        (thread.name, (thread / "comm").read_text().strip()): int((thread / "schedstat").read_text().split()[0]) / 1e9
+        for thread in threads
+    }

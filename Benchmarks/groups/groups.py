@@ -125,17 +125,15 @@ def add_options(parser):
     parser.add_size("--rounds", 5, tiny=1)
     parser.add_size("--scale", 1.0, tiny=0.02, help="of the work in each measurement")
     parser.add_optional_kafka()
-    parser.add_argument("--shards", type=int, help="martlet.shards; by default one less than the cores")
     parser.add_selection("--cells", CELLS)
 
 
 def main(options):
-    settings = DELAY | ({"martlet.shards": options.shards} if options.shards else {})
     with new_folder() as folder, contextlib.ExitStack() as stack:
         compile_c("groups/pour.c", folder)
         servers = [
-            Server("Martlet", stack.enter_context(brokers.Martlet(folder / "cached", settings | PAGE_CACHE))),
-            Server("Martlet, synced", stack.enter_context(brokers.Martlet(folder / "synced", settings)), share=10),
+            Server("Martlet", stack.enter_context(brokers.Martlet(folder / "cached", DELAY | PAGE_CACHE))),
+            Server("Martlet, synced", stack.enter_context(brokers.Martlet(folder / "synced", DELAY)), share=10),
         ]
         if not options.without_kafka:
             servers.append(Server("Kafka", stack.enter_context(brokers.Kafka(folder / "kafka", DELAY))))

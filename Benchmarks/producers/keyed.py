@@ -26,6 +26,8 @@ from testkit.cli import martlet
 from testkit.paths import ROOT
 
 PARTITIONS = [1, 16, 256, 2048]
+# Of the producer in C.
+CONNECTIONS = 4
 # Bytes a second of the paced loads. Real clients need most of a core for more.
 PACE, CLIENT_PACE = 16_384_000, 8_192_000
 # How many there are, kcat's options, and the seconds until they have found their offsets.
@@ -84,7 +86,7 @@ class Clients:
         return getattr(self, load.client)(broker, load, seconds)
 
     def c(self, broker, load, seconds):
-        words = [broker.port, load.topic, load.partitions, seconds, load.pace / 16_384]
+        words = [broker.port, load.topic, load.partitions, seconds, load.pace / 16_384, CONNECTIONS]
         return map(float, subprocess.check_output([self.program, *map(str, words)], text=True).split())
 
     def java(self, broker, load, seconds):

@@ -67,7 +67,7 @@ public final class EventLoopGroup: Sendable {
                 held.removeAll { move.loops.contains($0.loop.groupIndex) }
                 for moving in leaving { moving.loop.leaveThread() }
                 state.arrivals[move.thread] += leaving
-                wakers[move.thread].hasArrivals.store(true, ordering: .sequentiallyConsistent)
+                wakers[move.thread].setHasArrivals(true)
             }
             return (moves, held)
         }
@@ -76,7 +76,7 @@ public final class EventLoopGroup: Sendable {
     }
 
     private func takeArrivals(of thread: Int, from state: inout State) -> [MovingLoop] {
-        wakers[thread].hasArrivals.store(false, ordering: .sequentiallyConsistent)
+        wakers[thread].setHasArrivals(false)
         defer { state.arrivals[thread] = [] }
         return state.arrivals[thread]
     }

@@ -41,7 +41,7 @@ final class EventLoopThread {
     func run() {
         _ = cpuClock.lap(at: now, cpuTime: Interval.threadCPUTime)
         while true {
-            if waker.hasArrivals.load(ordering: .acquiring) { keep(loops + group.takeArrivals(of: index)) }
+            if waker.hasArrivals { keep(loops + group.takeArrivals(of: index)) }
             guard let own = loops.first else {
                 waitForLoops()
                 continue
@@ -113,7 +113,7 @@ final class EventLoopThread {
         guard timeout != 0 else { return own.poll.wait(milliseconds: 0) }
         waker.announceSleep()
         defer { waker.endSleep() }
-        let hasWork = waker.hasArrivals.load(ordering: .sequentiallyConsistent) || loops.contains(where: \.hasInput)
+        let hasWork = waker.hasArrivals || loops.contains(where: \.hasInput)
         if hasWork { timeout = 0 }
         return own.poll.wait(milliseconds: timeout)
     }
@@ -128,7 +128,7 @@ final class EventLoopThread {
 
     private func waitForLoops() {
         waker.announceSleep()
-        if !waker.hasArrivals.load(ordering: .sequentiallyConsistent) {
+        if !waker.hasArrivals {
             waker.sleep(atMost: EventLoopThread.heapReleaseInterval)
         }
         waker.endSleep()

@@ -10,8 +10,7 @@ import Synchronization
 final class ThreadWaker: Sendable {
     /// An eventfd. An event loop waits for it edge-triggered, and so need not read it.
     let descriptor: Int32
-    /// Whether event loops wait in the group for this thread to take them.
-    let hasArrivals = Atomic(false)
+    private let arrivalFlag = Atomic(false)
     private let isAwake = Atomic(true)
 
     init() throws(SystemError) {
@@ -22,6 +21,11 @@ final class ThreadWaker: Sendable {
     deinit { close(descriptor) }
 
     var isSleeping: Bool { !isAwake.load(ordering: .sequentiallyConsistent) }
+
+    /// Whether event loops wait in the group for this thread to take them.
+    var hasArrivals: Bool { arrivalFlag.load(ordering: .sequentiallyConsistent) }
+
+    func setHasArrivals(_ hasArrivals: Bool) { arrivalFlag.store(hasArrivals, ordering: .sequentiallyConsistent) }
 
     func wake() {
         guard isSleeping else { return }
