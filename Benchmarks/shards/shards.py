@@ -136,7 +136,7 @@ def latency(_, options):
         arguments = ["--topic", TOPIC, "--rate", options.rate, "--duration", round(options.seconds) or 1, "--json"]
         done = martlet("bench", "latency", *map(str, arguments), broker=installation, status=0)
         milliseconds = json.loads(done.stdout)["latencyMilliseconds"]
-        return {"end-to-end p50 ms": milliseconds["endToEnd"]["p50"]}
+        return {"end-to-end p50 ms": milliseconds["consumed"]["p50"]}
 
     for broker_count, shards in itertools.product(options.brokers, options.shards):
         with contextlib.ExitStack() as stack:

@@ -147,7 +147,7 @@ class Broker:
 class Martlet(Broker):
     binary = BINARY
     # A server has several shards, whatever the machine of the tests has.
-    base_settings = {"martlet.shards": 3}
+    base_settings = {"martlet.shards": int(os.environ.get("TEST_SHARDS", 3))}
 
     def command(self):
         command = [str(self.binary), "server"]

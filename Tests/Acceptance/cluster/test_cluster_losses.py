@@ -35,16 +35,22 @@ NETWORK_LOSSES = {
 pytestmark = pytest.mark.nightly
 
 
+def with_shards(cluster, counts):
+    for broker, count in zip(cluster.brokers, counts):
+        broker.settings["martlet.shards"] = count
+    return cluster
+
+
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("cluster"), SETTINGS) as cluster:
+    with with_shards(Cluster(tmp_path_factory.mktemp("cluster"), SETTINGS), [8, 8, 3]) as cluster:
         yield cluster
 
 
 @pytest.fixture(scope="module")
 def distant_cluster(tmp_path_factory):
     with networks.Network() as network:
-        with Cluster(tmp_path_factory.mktemp("distant"), SETTINGS, network) as cluster:
+        with with_shards(Cluster(tmp_path_factory.mktemp("distant"), SETTINGS, network), [1, 3, 8]) as cluster:
             yield cluster
 
 

@@ -52,6 +52,9 @@ package struct ClusterModelRun: TimedModelRun {
         hasLongDisturbances = false
     }
 
+    /// The shards of each broker in every fourth seed. In the other seeds all brokers have the same number.
+    private static let unevenShardCounts = [8, 3, 1, 8, 2]
+
     /// A run whose producers use transactions.
     static func withTransactions(seed: UInt64) throws -> ClusterModelRun {
         var run = try ClusterModelRun(seed: seed, size: nil, [("transaction.state.log.num.partitions", "2")])
@@ -66,16 +69,20 @@ package struct ClusterModelRun: TimedModelRun {
         hasBalancer = moreSettings.contains { $0.0 == "martlet.balancer.enable" }
         simulation = Simulation(seed: generator.next())
         metadata = CurrentMetadata(of: "test", in: etcd)
+        let usualShardCount = Int.random(in: 1...2, using: &generator)
         let settings = [
-            ("martlet.shards", "\(Int.random(in: 1...2, using: &generator))"), ("min.insync.replicas", "2"),
+            ("min.insync.replicas", "2"),
             ("offsets.topic.num.partitions", "1"), ("offsets.topic.replication.factor", "\(min(size ?? 3, 3))"),
             ("group.initial.rebalance.delay.ms", "0"), ClusterMember.shortDemotions,
             ("replica.lag.time.max.ms", generator.chance(0.5) ? "30000" : "2000"),
             ("unclean.leader.election.enable", PlantedBug.uncleanElection.isOn ? "true" : "false"),
         ]
         members = try (1...(size ?? (generator.chance(0.2) ? 5 : 3))).map { [simulation, etcd, audit] id in
-            try ClusterMember(
-                id, settings: settings + moreSettings, in: simulation, etcd, using: &generator, observe: audit.observe)
+            let shardCount = seed % 4 == 3 ? ClusterModelRun.unevenShardCounts[id - 1] : usualShardCount
+            let shards = [("martlet.shards", "\(shardCount)")]
+            return try ClusterMember(
+                id, settings: shards + settings + moreSettings, in: simulation, etcd, using: &generator,
+                observe: audit.observe)
         }
         // Each run has its own mixture, so that what is frequent does not hide what needs peace.
         let mixture = Disturbance.general.filter { _ in generator.chance(0.4) }

@@ -60,7 +60,7 @@ final class RelayedPartition: PartitionPublisher {
     private var unheardMessages = 0
     /// A consumer without a session has no subscriptions between two requests. Ending a relay and making it again would cost more
     /// than these messages do.
-    private static let maximumUnheardMessages = 8
+    static let maximumUnheardMessages = 8
 
     fileprivate init(number: UInt64, marks: PartitionMarks) {
         self.number = number

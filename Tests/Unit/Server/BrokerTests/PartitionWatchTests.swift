@@ -55,7 +55,9 @@ import Testing
         #expect(waiting.count == Int(PartitionWatchTests.partitions))
         #expect(waiting.allSatisfy { $0 == 2 }, "one subscriber for each other shard: \(waiting)")
         for partition in 0..<PartitionWatchTests.partitions {
-            #expect(try clients[0].produce([1], to: "t", partition: partition).error == .none)
+            for _ in 0..<RelayedPartition.maximumUnheardMessages {
+                #expect(try clients[0].produce([1], to: "t", partition: partition).error == .none)
+            }
         }
         // After the first round every shard has received the changes; after the second, the owners have received the
         // responses to them.
