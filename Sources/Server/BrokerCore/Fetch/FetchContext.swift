@@ -5,7 +5,7 @@ import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
 
-/// The partitions of a fetch session (KIP-227), or of a single request without a session.
+/// The partitions of a fetch session (KIP-227), or of requests without a session.
 ///
 /// A partition is *dirty* if the next response may have to include it: because the client changed its request for it,
 /// because its high watermark or log start offset moved, or because its last response was an error, had records, or had
@@ -29,12 +29,14 @@ final class FetchContext {
     var aclGeneration = 0 {
         didSet { if aclGeneration != oldValue { partitions.all.forEach(markDirty) } }
     }
+    /// Whether a context without a session outlasts its request: see `SessionlessContexts`.
+    var isKept = false
     /// The epoch that the session's next request must have.
     var nextEpoch: Int32 = 1
     /// When the last request arrived.
     var lastUsed: MonotonicTime
     private(set) var partitions = FetchInterests()
-    /// The approximate memory of its partitions.
+    /// The approximate memory of a session's partitions.
     private(set) var memoryBytes = 0
     private var dirty = Deque<FetchInterest>()
     /// The fetch that waits until this context has enough for a response.
@@ -57,8 +59,13 @@ final class FetchContext {
     /// Whether this is a session, in which responses contain only what changed since the last one.
     var isSession: Bool { id != 0 }
 
-    /// Applies a request: removes the forgotten partitions, and adds or updates the others, which become dirty.
+    /// Applies a request: removes the forgotten partitions, and adds or updates the others, which become dirty. Without a
+    /// session the request names all partitions.
     func update(_ targets: [FetchTarget], forgotten: [FetchKey]) {
+        guard isSession else {
+            partitions.replace(with: targets, in: self)
+            return
+        }
         for key in forgotten {
             guard let partition = partitions.remove(key) else { continue }
             memoryBytes -= partition.target.memoryBytes
@@ -86,7 +93,7 @@ final class FetchContext {
     /// - Parameter bytes: `Int.max` if their number is not known.
     func arrived(bytes: Int, in partition: FetchInterest) {
         markDirty(partition)
-        partition.hasMoved = true
+        partition.idleOffsets = nil
         arrivedBytes += min(bytes, Int.max - arrivedBytes)
         parked?.arrived(bytes: bytes)
     }

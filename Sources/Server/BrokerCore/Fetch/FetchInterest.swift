@@ -1,13 +1,40 @@
+import MartletKafkaProtocol
 import MartletPartitions
 import MartletReplication
+
+/// What a response says about a partition that has no records for the client.
+struct IdleOffsets {
+    let highWatermark: Int64
+    let lastStableOffset: Int64
+    let logStartOffset: Int64
+    /// Whether the list of aborted transactions is empty, as for `read_committed`, or null.
+    let listsAbortedTransactions: Bool
+
+    init(_ header: FetchResponsePartition) {
+        highWatermark = header.highWatermark
+        lastStableOffset = header.lastStableOffset
+        logStartOffset = header.logStartOffset
+        listsAbortedTransactions = header.abortedTransactions != nil
+    }
+
+    func fill(_ header: inout FetchResponsePartition) {
+        header.highWatermark = highWatermark
+        header.lastStableOffset = lastStableOffset
+        header.logStartOffset = logStartOffset
+        if listsAbortedTransactions { header.abortedTransactions = [] }
+    }
+}
 
 /// One partition of a fetch context, with the offsets last sent to the client.
 final class FetchInterest: PartitionSubscriber {
     var target: FetchTarget
     unowned let context: FetchContext
     var isDirty = false
-    /// Whether the partition has changed since a fetch last began to read it. Only a subscription shows that.
-    var hasMoved = false
+    /// The index in `FetchInterests.all`.
+    var position = 0
+    /// Set in a kept context while a read would find no records, but only these offsets. Any change of the partition or of the
+    /// request clears it.
+    var idleOffsets: IdleOffsets?
     var subscriberIndex = 0
     /// Whether the partition was removed from its context. A running read may still refer to it.
     private(set) var isWithdrawn = false
@@ -30,6 +57,13 @@ final class FetchInterest: PartitionSubscriber {
         sentLogStartOffset = -1
     }
 
+    /// Applies what another request without a session says about the partition.
+    func request(_ wanted: FetchPartition) {
+        guard wanted != target.wanted else { return }
+        target.wanted = wanted
+        idleOffsets = nil
+    }
+
     func isSameTopic(as other: FetchInterest) -> Bool { target.key.isSameTopic(as: other.target.key) }
 
     /// Subscribes to changes of the partition, unless it is subscribed already. Does nothing once the partition was
@@ -45,6 +79,7 @@ final class FetchInterest: PartitionSubscriber {
 
     func withdraw() {
         isWithdrawn = true
+        idleOffsets = nil
         guard let publisher else { return }
         publisher.unsubscribe(self)
         self.publisher = nil

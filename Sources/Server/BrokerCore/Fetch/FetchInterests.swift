@@ -6,21 +6,15 @@ import MartletPartitions
 /// Most fetches name only a few partitions. Comparing with each of them costs less than hashing a key.
 struct FetchInterests {
     private(set) var all: [FetchInterest] = []
-    /// The index of each key in `all`; empty until there are more than `linearSearchLimit` partitions.
-    private var indexByKey: [FetchKey: Int] = [:]
+    /// Empty until there are more than `linearSearchLimit` partitions.
+    private var byKey: [FetchKey: FetchInterest] = [:]
     /// Withdrawn interests, which the next request without a session reuses.
     private var spare: [FetchInterest] = []
 
     private static let linearSearchLimit = 8
 
     subscript(key: FetchKey) -> FetchInterest? {
-        guard let index = index(of: key) else { return nil }
-        return all[index]
-    }
-
-    private func index(of key: FetchKey) -> Int? {
-        if indexByKey.isEmpty { return all.firstIndex { $0.target.key == key } }
-        return indexByKey[key]
+        byKey.isEmpty ? all.first { $0.target.key == key } : byKey[key]
     }
 
     /// Adds a partition, whose key must not be present yet.
@@ -32,24 +26,44 @@ struct FetchInterests {
             interest = spare.removeLast()
             interest.reuse(for: target)
         }
+        interest.position = all.count
         all.append(interest)
-        if !indexByKey.isEmpty {
-            indexByKey[interest.target.key] = all.count - 1
+        if !byKey.isEmpty {
+            byKey[interest.target.key] = interest
         } else if all.count > FetchInterests.linearSearchLimit {
-            for (index, interest) in all.enumerated() { indexByKey[interest.target.key] = index }
+            for interest in all { byKey[interest.target.key] = interest }
         }
         return interest
     }
 
     /// Removes a partition. The last one moves to its index.
     mutating func remove(_ key: FetchKey) -> FetchInterest? {
-        guard let index = index(of: key) else { return nil }
-        all.swapAt(index, all.count - 1)
-        if !indexByKey.isEmpty {
-            indexByKey[all[index].target.key] = index
-            indexByKey[key] = nil
-        }
+        guard let interest = self[key] else { return nil }
+        move(interest, to: all.count - 1)
+        byKey[key] = nil
         return all.removeLast()
+    }
+
+    /// Makes the partitions those of a request, in its order. If it names one twice, the later row counts.
+    mutating func replace(with targets: [FetchTarget], in context: FetchContext) {
+        var count = 0
+        for index in targets.indices {
+            let interest = self[targets[index].key] ?? append(targets[index], in: context)
+            interest.request(targets[index].wanted)
+            let isRepeated = interest.position < count
+            if isRepeated { continue }
+            move(interest, to: count)
+            count += 1
+        }
+        while all.count > count { remove(all[count].target.key)?.withdraw() }
+    }
+
+    /// Lets a partition change places with the one at `position`.
+    private mutating func move(_ interest: FetchInterest, to position: Int) {
+        guard interest.position != position else { return }
+        all[position].position = interest.position
+        all.swapAt(position, interest.position)
+        interest.position = position
     }
 
     /// Withdraws all partitions.
@@ -63,6 +77,6 @@ struct FetchInterests {
             interest.withdraw()
             spare.append(interest)
         }
-        if !indexByKey.isEmpty { indexByKey.removeAll(keepingCapacity: true) }
+        if !byKey.isEmpty { byKey.removeAll(keepingCapacity: true) }
     }
 }

@@ -14,8 +14,6 @@ struct SpareFetchMemory {
 
     /// Taken while a request is parsed.
     var targets: [FetchTarget] = []
-    /// Taken by a request without a session, until its response is written.
-    var context: FetchContext?
     /// Taken by a fetch until its response is written.
     var reads: [PartitionRead] = []
 }
@@ -25,6 +23,7 @@ package final class FetchManager {
     let loop: EventLoop
     let host: PartitionHost
     var sessions: FetchSessionCache
+    var sessionless = SessionlessContexts()
     /// The number of fetches that wait for records.
     var parkedFetches = 0
     var random = ProcessRandomNumberGenerator()
@@ -47,11 +46,6 @@ package final class FetchManager {
             shardCount: host.environment.shardCount)
     }
 
-    /// Returns an empty context for a request without a session. `FetchOperation` puts it back at its end.
-    func takeSessionlessContext(now: MonotonicTime) -> FetchContext {
-        spare.context.take() ?? FetchContext(id: 0, usesTopicIDs: false, isPrivileged: false, now: now)
-    }
-
     /// Schedules a parked fetch to read at the end of this tick, after the disk work, or of a later one.
     func wake(_ fetch: any ParkedFetch) {
         queue.add(fetch)
@@ -72,11 +66,14 @@ package final class FetchManager {
 
     /// Finds out where the partition that a client named is served.
     func locate(_ key: FetchKey, using recent: inout RecentTopics) -> (destination: RequestDestination, topicID: UUID) {
-        let topics = host.topics
-        let entry = key.isByID ? recent.entry(key.topicID, in: topics) : recent.entry(key.name, in: topics)
-        guard let entry else {
+        guard let entry = entry(of: key, using: &recent) else {
             return (.nobody(key.isByID ? .unknownTopicId : .unknownTopicOrPartition), .zero)
         }
-        return (topics.replicaDestination(entry, key.partition), entry.id)
+        return (host.topics.replicaDestination(entry, key.partition), entry.id)
+    }
+
+    /// The topic of a partition that a client named.
+    func entry(of key: FetchKey, using recent: inout RecentTopics) -> TopicEntry? {
+        key.isByID ? recent.entry(key.topicID, in: host.topics) : recent.entry(key.name, in: host.topics)
     }
 }

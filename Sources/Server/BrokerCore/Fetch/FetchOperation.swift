@@ -10,9 +10,9 @@ import MartletRuntime
 
 /// One fetch request from its arrival to its response.
 ///
-/// A fetch reads its partitions. If they have fewer bytes than the client requested, it discards the records, and
-/// parks. It reads the partitions that have changed when enough bytes have arrived or its waiting time is over. After the waiting
-/// time it responds with whatever it finds. A fetch stores nothing: after a crash, the client sends it again.
+/// A fetch reads its partitions. If they have fewer bytes than the client requested, it discards what it has read, and
+/// parks. It reads again when enough bytes have arrived or its waiting time is over. After the waiting time it responds
+/// with whatever it finds. A fetch stores nothing: after a crash, the client sends it again.
 final class FetchOperation: ParkedFetch {
     enum State {
         /// Not all partitions are read yet. Some may wait for other shards or for the disk.
@@ -33,7 +33,7 @@ final class FetchOperation: ParkedFetch {
             if state == .parked { manager.parkedFetches += 1 }
         }
     }
-    /// The partitions that the response may include, in the order in which they are read.
+    /// The partitions that the response may include, in the order in which they are read. It is empty while the fetch is parked.
     private var reads: [PartitionRead]
     /// The number of replies that other shards and the disk still owe.
     private var outstanding = 0
@@ -50,9 +50,6 @@ final class FetchOperation: ParkedFetch {
         self.request = request
         self.context = context
         reads = exchange(&manager.spare.reads, with: [])
-        if request.isFull {
-            for interest in context.partitions.all { reads.append(PartitionRead(interest)) }
-        }
     }
 
     var isOfFollower: Bool { request.options.replicaID >= 0 }
@@ -79,14 +76,15 @@ final class FetchOperation: ParkedFetch {
         state = .reading
         context.arrivedBytes = 0
         context.copies.reset()
-        if !request.isFull {
-            reads.clear()
+        if request.isFull {
+            for interest in context.partitions.all { reads.append(PartitionRead(interest)) }
+        } else {
             context.takeDirty(into: &reads)
         }
         readPartitions(from: 0, bytesBefore: 0)
     }
 
-    /// Reads the partitions from index `first` on, except those whose last result still holds.
+    /// Reads the partitions from index `first` on.
     ///
     /// It stops at a partition that needs the disk, and is called again when that is read. So a consumer that catches
     /// up on many partitions reads no more than its response has space for, and the syncs of producers wait behind only
@@ -97,7 +95,7 @@ final class FetchOperation: ParkedFetch {
         var elsewhere = ShardBatches<ShardReads.Partition>()
         var bytes = bytesBefore
         var readCount = 0
-        for index in first..<reads.count where reads[index].isDue {
+        for index in first..<reads.count {
             readCount += 1
             if let pending = readPartition(at: index, bytesBefore: bytes, elsewhere: &elsewhere) {
                 readFromDisk(pending, at: index, bytesBefore: bytes)
@@ -117,11 +115,14 @@ final class FetchOperation: ParkedFetch {
     private func readPartition(
         at index: Int, bytesBefore: Int, elsewhere: inout ShardBatches<ShardReads.Partition>
     ) -> PendingRead? {
-        reads[index].begin()
         let interest = reads[index].interest
         let wanted = interest.target.wanted
         if session.identity.isRestricted, !mayRead(interest.target.key) {
             reads[index].fetched = FetchedPartition(index: wanted.index, unread: .topicAuthorizationFailed)
+            return nil
+        }
+        if let idleOffsets = interest.idleOffsets {
+            idleOffsets.fill(&reads[index].fetched.header)
             return nil
         }
         let budget = max(request.limits.maximumBytes - bytesBefore, 0)
@@ -229,13 +230,12 @@ final class FetchOperation: ParkedFetch {
         for index in reads.indices {
             let isUpToDate = subscribe(after: &reads[index])
             if !isUpToDate { hasMissedSomething = true }
-            // Whatever the client has not been sent yet belongs into the next response.
+            // This read is discarded, so whatever the client has not been sent yet has to be read again.
             if !isUpToDate || reads[index].hasChanges || reads[index].fetched.wasLeftOut {
                 context.markDirty(reads[index].interest)
             }
-            // Records are not kept during the wait, because they hold memory and open files.
-            if !isUpToDate || reads[index].hasFoundRecords { reads[index].discard() }
         }
+        reads.clear()
         if deadline == nil {
             deadline = manager.loop.schedule(after: request.limits.maximumWait) { [self] in timeIsUp() }
         }
@@ -260,17 +260,26 @@ final class FetchOperation: ParkedFetch {
             let feed = PartitionReader.feed(of: hosted.replica, request.options)
             read.interest.subscribe(to: feed)
             let hasChanged = feed.end != read.fetched.readableEnd || feed.downloadCount != read.fetched.downloadCount
-            return !hosted.replica.isClosed && !hasChanged
+            let isUpToDate = !hosted.replica.isClosed && !hasChanged
+            if isUpToDate, hosted.replica.log.logStartOffset == read.fetched.header.logStartOffset { keepIfIdle(&read) }
+            return isUpToDate
         case .shard(let owner, let key):
             guard read.fetched.header.errorCode == .none, !read.interest.isWithdrawn else { return true }
             let seen = PartitionMarks(
                 end: read.fetched.readableEnd, logStartOffset: read.fetched.header.logStartOffset,
                 downloadCount: read.fetched.downloadCount)
             let relay = RelayKey(partition: key, options: request.options)
+            if context.isKept, manager.relays.marks(of: relay) == seen { keepIfIdle(&read) }
             read.interest.subscribe(to: manager.relays.publisher(of: relay, on: owner, seen: seen))
             return true
-        case .elsewhere: return true
+        case .notRead: return true
         }
+    }
+
+    /// Spares later reads of a partition whose subscription shows every change since this read.
+    private func keepIfIdle(_ read: inout PartitionRead) {
+        guard context.isKept, read.isIdle else { return }
+        read.interest.idleOffsets = IdleOffsets(read.fetched.header)
     }
 
     func arrived(bytes: Int) {
@@ -317,6 +326,8 @@ final class FetchOperation: ParkedFetch {
             included = request.isFull ? reads.count : reads.moveChangesToFront()
             if context.isSession {
                 for index in reads.indices { rememberSent(&reads[index]) }
+            } else if context.isKept {
+                for index in reads.indices where reads[index].isIdle { _ = subscribe(after: &reads[index]) }
             }
         } else if request.isFull {
             // A client that is over its quota gets no partitions. No session is opened, and it requests one again.
@@ -346,8 +357,7 @@ final class FetchOperation: ParkedFetch {
     }
 
     private func entry(of key: FetchKey) -> TopicEntry? {
-        let topics = manager.host.topics
-        return key.isByID ? topics[key.topicID] : topics[key.name.text]
+        manager.entry(of: key, using: &session.recentTopics)
     }
 
     /// Records in the session the offsets sent to the client, and whether the next response has to include the
@@ -386,10 +396,7 @@ final class FetchOperation: ParkedFetch {
         if let deadline { manager.loop.cancel(deadline) }
         deadline = nil
         if context.parked === self { context.parked = nil }
-        if !context.isSession {
-            context.close()
-            manager.spare.context = context
-        }
+        if !context.isSession { manager.sessionless.release(context) }
     }
 
     private func recycleReads() {

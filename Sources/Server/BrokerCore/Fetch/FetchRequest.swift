@@ -29,39 +29,24 @@ struct PartitionRead {
     enum Source {
         case here(HostedPartition)
         case shard(ShardIndex, TopicIDPartition)
-        /// The partition is not on this broker, or does not exist.
-        case elsewhere
+        /// The partition is not on this broker, does not exist, or is known to be idle.
+        case notRead
     }
 
     let interest: FetchInterest
-    var source = Source.elsewhere
+    var source = Source.notRead
     /// The result of the read; empty until then.
     var fetched: FetchedPartition
     /// Where its topic stands in the response, if the partitions had to be sorted for that.
     var topicRank = 0
-    /// Whether the partition was read, or is being read.
-    private var hasBegun = false
 
     init(_ interest: FetchInterest) {
         self.interest = interest
         fetched = FetchedPartition(index: interest.target.wanted.index)
     }
 
-    /// Whether the partition has to be read: it has no result yet, or has changed since that was read.
-    var isDue: Bool { !hasBegun || interest.hasMoved }
-
-    /// Prepares a read. Changes from now on make the partition due again.
-    mutating func begin() {
-        if hasBegun { discard() }
-        hasBegun = true
-        interest.hasMoved = false
-    }
-
-    /// Drops the result, which makes the partition due.
-    mutating func discard() { self = PartitionRead(interest) }
-
-    /// Whether the partition has records for the client, even if the response has no space for them.
-    var hasFoundRecords: Bool { fetched.byteCount > 0 || fetched.wasLeftOut }
+    /// Whether the response has nothing but the partition's offsets.
+    var isIdle: Bool { fetched.byteCount == 0 && !fetched.wasLeftOut && !fetched.isRemote && !needsResponseNow }
 
     /// Whether the response has to be sent at once, because of an error, a diverging epoch or a better replica.
     var needsResponseNow: Bool {

@@ -157,6 +157,9 @@ final class PartitionRelays {
         return standIn
     }
 
+    /// The state of a partition of another shard, of which all later changes will be reported; nil if it has no stand-in.
+    func marks(of key: RelayKey) -> PartitionMarks? { standIns[key]?.marks }
+
     private func addStandIn(for key: RelayKey, marks: PartitionMarks) -> RelayedPartition {
         let standIn = RelayedPartition(number: nextStandInNumber, marks: marks)
         nextStandInNumber += 1

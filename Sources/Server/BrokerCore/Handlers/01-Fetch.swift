@@ -56,7 +56,11 @@ enum FetchHandler {
             context.session.usage.exempt()
         }
 
-        let fetchContext: FetchContext
+        let options = FetchOptions(
+            version: context.version, readsCommitted: parameters.isolationLevel == 1,
+            replicaID: parameters.replicaId, replicaEpoch: BrokerEpoch(parameters.replicaEpoch))
+        let rack = view.rackId.isEmpty ? nil : consumerRack(view, context: context)
+        var fetchSession: FetchContext?
         var isFull = true
         let resolution = manager.sessions.resolve(
             sessionID: parameters.sessionId, epoch: parameters.sessionEpoch, usesTopicIDs: usesTopicIDs, now: now)
@@ -66,14 +70,18 @@ enum FetchHandler {
             refuse(context, with: error)
             return
         case .incremental(let session):
-            fetchContext = session
+            fetchSession = session
             isFull = false
-        case .sessionless: fetchContext = manager.takeSessionlessContext(now: now)
+        case .sessionless: break
         case .new:
-            let session = manager.sessions.open(
+            fetchSession = manager.sessions.open(
                 for: targets, usesTopicIDs: usesTopicIDs, isPrivileged: isFollower, now: now, using: &manager.random)
-            fetchContext = session ?? manager.takeSessionlessContext(now: now)
         }
+        let connection = context.session.identity.number
+        let fetchContext =
+            fetchSession
+            ?? manager.sessionless.take(
+                for: targets, options: options, hasRack: rack != nil, connection: connection, now: now)
         // Limits the partitions of a session, too: a client can add some with every request.
         guard fetchContext.partitions.all.count + targets.count <= 2 * limit else { throw DecodeError.tooManyElements }
         let fitsCache = manager.sessions.update(fetchContext, targets: targets, forgotten: forgotten(view))
@@ -94,13 +102,9 @@ enum FetchHandler {
         let hasEnded = !isFull && fetchContext.partitions.all.isEmpty
         if hasEnded { manager.sessions.remove(fetchContext.id) }
 
-        let options = FetchOptions(
-            version: context.version, readsCommitted: parameters.isolationLevel == 1,
-            replicaID: parameters.replicaId, replicaEpoch: BrokerEpoch(parameters.replicaEpoch))
         let request = FetchRequest(
             reply: context.reply, options: options, limits: limits(parameters, context: context),
-            sessionID: hasEnded ? 0 : fetchContext.id, isFull: isFull,
-            rack: view.rackId.isEmpty ? nil : rack(view, context: context))
+            sessionID: hasEnded ? 0 : fetchContext.id, isFull: isFull, rack: rack)
         FetchOperation(request, context: fetchContext, session: context.session, manager: manager).start()
     }
 
@@ -122,7 +126,7 @@ enum FetchHandler {
     }
 
     /// The rack of a consumer that may be sent to another replica (KIP-392); nil if this broker is in the same rack.
-    private static func rack(_ view: FetchRequestView, context: RequestContext) -> Name? {
+    private static func consumerRack(_ view: FetchRequestView, context: RequestContext) -> Name? {
         let configuration = context.view.configurationAtStart
         guard configuration.replication.offersReplicasByRack, view.parameters.replicaId < 0 else { return nil }
         let rack = Name(String(decoding: view.rackId, as: UTF8.self))
