@@ -121,7 +121,7 @@ def test_a_silent_broker_is_named_with_and_without_a_demotion(make_cluster):
         await_metric(cluster, 'martlet_broker_demoted{broker="3",symptom="unresponsive"}')
         # The test would end first if doctor waited for the silent broker.
         found = findings(run(cluster, "doctor", "--timeout", "600", status=1).stdout)
-        assert "broker 3 is demoted for no response" in found["broker.demoted"]
+        assert "broker 3 is demoted for a silence of" in found["broker.demoted"]
         assert "broker.unchecked" in found and "broker.unreachable" not in found
 
         first = cluster.brokers[0]

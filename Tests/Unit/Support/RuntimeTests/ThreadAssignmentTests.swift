@@ -53,7 +53,8 @@ import Testing
         var assignment = ThreadAssignment(count: 13)
         for _ in 0..<500 {
             let running = assignment.loops.indices.filter { !assignment.loops[$0].isEmpty }
-            let load = [0, 0, 0.05, 0.1, 0.6, 1].randomElement(using: &generator) ?? 0
+            let loads: [Double] = [0, 0, 0.05, 0.1, 0.6, 1]
+            let load = loads.randomElement(using: &generator) ?? 0
             _ = assignment.report(load, of: running.randomElement(using: &generator) ?? 0)
             #expect(assignment.loops.joined().sorted() == Array(0..<13))
             #expect(assignment.loops.enumerated().allSatisfy { thread, loops in loops.first ?? thread == thread })
