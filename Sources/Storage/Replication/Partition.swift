@@ -211,13 +211,14 @@ public final class Partition {
     /// Whether the leader has committed records that this follower lacks.
     public var lacksCommittedRecords: Bool { ofLeader.highWatermark > log.logEndOffset }
 
-    /// The log was truncated, or restarted at a new offset.
+    /// The log was truncated, or restarted at a new offset. Consumers have to read again, since their offsets may be gone.
     public func logWasCut() {
         waiters.removeAll()
         leadership?.logStartOffset = log.logStartOffset
         highWatermark = min(max(highWatermark, log.localStartOffset), log.logEndOffset)
         consumers.end = highWatermark
         followers.end = log.writtenOffset
+        consumers.endAll()
     }
 
     // MARK: The disk

@@ -2,8 +2,9 @@
 public final class PartitionFeed {
     /// The first offset that these readers do not see yet.
     public internal(set) var end: Int64 = 0
-    /// How often `downloadEnded` was called. A reader that subscribes after its read sees by it whether it has missed a call.
-    public private(set) var downloadCount = 0
+    /// Counts the changes that `end` does not show: a download that has ended, another role or leader epoch, and a truncation.
+    /// A reader that subscribes after its read sees by it whether it has missed one.
+    public private(set) var generation = 0
     public private(set) var subscribers = PartitionSubscribers()
 
     init() {}
@@ -19,12 +20,13 @@ public final class PartitionFeed {
 
     /// Wakes the readers, because one of them waits for records from the bucket.
     public func downloadEnded() {
-        downloadCount &+= 1
+        generation &+= 1
         moved(to: end, bytes: .max)
     }
 
     /// Notifies all subscribers that they have to fetch again, and removes them.
     func endAll() {
+        generation &+= 1
         let removed = subscribers.members
         subscribers.removeAll()
         for subscriber in removed { subscriber.partitionClosed() }

@@ -5,7 +5,7 @@ public protocol PartitionSubscriber: AnyObject {
     var subscriberIndex: Int { get set }
     /// There are `bytes` more to read, `Int.max` if their number is not known, or (with 0) the log start moved.
     func partitionMoved(bytes: Int)
-    /// The partition was closed, or its replica here has another role. No further call comes.
+    /// The partition was closed or truncated, or its replica here has another role. No further call comes.
     func partitionClosed()
 }
 

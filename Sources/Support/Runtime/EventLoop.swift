@@ -197,6 +197,7 @@ public final class EventLoop {
         continueInput()
         runSoon()
         thread?.wakeReceiversIfDue()
+        // Requests so far are served now. One that a participant makes needs another tick.
         isEndOfTickRequested = false
         for participant in participants { participant() }
         thread?.wakeReceiversIfDue()

@@ -94,6 +94,8 @@ def test_a_demoted_broker_stands_in_for_one_that_dies(tmp_path, request):
         victim.start()
         wait_for_partition(survivor, leader=2, in_sync=[2, 3])
         cluster.call("config", "set", "--broker", "default", "martlet.demotion.enable=false")
+        # A follower joins when it has reached the high watermark. This one is always a slow sync behind the writer.
+        writer.stopping.set()
         wait_for_partition(survivor, leader=2, in_sync=[1, 2, 3])
 
 

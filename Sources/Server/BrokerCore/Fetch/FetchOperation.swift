@@ -242,7 +242,7 @@ final class FetchOperation: ParkedFetch {
         if hasMissedSomething { wake() } else { arrived(bytes: context.arrivedBytes) }
     }
 
-    /// Subscribes to what changes in the partition after this read.
+    /// Subscribes to what changes in the partition after this read. A kept context also remembers an idle partition's offsets.
     ///
     /// The partition may have changed between the read and the subscription:
     ///
@@ -259,7 +259,7 @@ final class FetchOperation: ParkedFetch {
         case .here(let hosted):
             let feed = PartitionReader.feed(of: hosted.replica, request.options)
             read.interest.subscribe(to: feed)
-            let hasChanged = feed.end != read.fetched.readableEnd || feed.downloadCount != read.fetched.downloadCount
+            let hasChanged = feed.end != read.fetched.readableEnd || feed.generation != read.fetched.generation
             let isUpToDate = !hosted.replica.isClosed && !hasChanged
             if isUpToDate, hosted.replica.log.logStartOffset == read.fetched.header.logStartOffset { keepIfIdle(&read) }
             return isUpToDate
@@ -267,8 +267,9 @@ final class FetchOperation: ParkedFetch {
             guard read.fetched.header.errorCode == .none, !read.interest.isWithdrawn else { return true }
             let seen = PartitionMarks(
                 end: read.fetched.readableEnd, logStartOffset: read.fetched.header.logStartOffset,
-                downloadCount: read.fetched.downloadCount)
+                generation: read.fetched.generation)
             let relay = RelayKey(partition: key, options: request.options)
+            // This comes first: a stand-in that `publisher` makes would have these marks, although its owner has not confirmed them.
             if context.isKept, manager.relays.marks(of: relay) == seen { keepIfIdle(&read) }
             read.interest.subscribe(to: manager.relays.publisher(of: relay, on: owner, seen: seen))
             return true

@@ -45,8 +45,8 @@ struct PartitionMarks: Equatable, Sendable {
     /// The first offset that they did not see.
     let end: Int64
     let logStartOffset: Int64
-    /// See `PartitionFeed.downloadCount`.
-    var downloadCount = 0
+    /// See `PartitionFeed.generation`.
+    var generation = 0
 }
 
 /// A stand-in for a partition of another shard.
@@ -58,7 +58,7 @@ final class RelayedPartition: PartitionPublisher {
     private var subscribers = PartitionSubscribers()
     /// How many messages in a row have found no subscriber.
     private var unheardMessages = 0
-    /// A consumer without a session has no subscriptions between two requests. Ending a relay and making it again would cost more
+    /// A consumer of a single partition has no subscription between two requests. Ending a relay and making it again would cost more
     /// than these messages do.
     static let maximumUnheardMessages = 8
 
@@ -112,7 +112,7 @@ final class PartitionRelay: PartitionSubscriber {
     fileprivate var marks: PartitionMarks {
         let feed = key.feed(of: replica)
         return PartitionMarks(
-            end: feed.end, logStartOffset: replica.log.logStartOffset, downloadCount: feed.downloadCount)
+            end: feed.end, logStartOffset: replica.log.logStartOffset, generation: feed.generation)
     }
 
     func partitionMoved(bytes: Int) {

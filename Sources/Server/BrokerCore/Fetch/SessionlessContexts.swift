@@ -16,6 +16,7 @@ struct SessionlessContexts {
     private struct Kept {
         let context: FetchContext
         let kind: Kind
+        /// That of its largest request, because its arrays do not shrink.
         let memoryBytes: Int
     }
 
@@ -25,7 +26,7 @@ struct SessionlessContexts {
     /// By the number of their connection's session.
     private var kept: [UInt64: Kept] = [:]
     private var memoryBytes = 0
-    /// An empty context, which saves the next fetch its allocations.
+    /// An empty context, which saves the next fetch its allocations. It is never kept, because its memory is not counted.
     private var spare: FetchContext?
 
     /// Returns the context for a request. `release` has to follow when that has ended.
@@ -34,24 +35,30 @@ struct SessionlessContexts {
     mutating func take(
         for targets: [FetchTarget], options: FetchOptions, hasRack: Bool, connection: UInt64, now: MonotonicTime
     ) -> FetchContext {
-        let kind = Kind(version: options.version, readsCommitted: options.readsCommitted)
-        let earlier = remove(connection)
         // Each read of a follower reports its progress, so none may be left out. A single partition has usually changed.
         let isWorthKeeping = options.replicaID < 0 && !hasRack && targets.count > 1
-        let wantedBytes = isWorthKeeping ? targets.reduce(0) { $0 + $1.memoryBytes } : 0
-        let isKept = isWorthKeeping && memoryBytes + wantedBytes <= Self.maximumMemoryBytes
-        let context: FetchContext
-        if let earlier, isKept, earlier.kind == kind {
-            context = earlier.context
-        } else {
-            earlier?.context.close()
-            context = spare.take() ?? FetchContext(id: 0, usesTopicIDs: false, isPrivileged: false, now: now)
+        if isWorthKeeping, let context = keep(for: targets, options: options, connection: connection, now: now) {
+            return context
         }
-        context.isKept = isKept
-        if isKept {
-            kept[connection] = Kept(context: context, kind: kind, memoryBytes: wantedBytes)
-            memoryBytes += wantedBytes
-        }
+        discard(of: connection)
+        return spare.take() ?? FetchContext.withoutSession(now: now)
+    }
+
+    /// Returns the connection's kept context, which may be a new one; nil if it would exceed the limit of memory.
+    private mutating func keep(
+        for targets: [FetchTarget], options: FetchOptions, connection: UInt64, now: MonotonicTime
+    ) -> FetchContext? {
+        let kind = Kind(version: options.version, readsCommitted: options.readsCommitted)
+        if let earlier = kept[connection], earlier.kind != kind { discard(of: connection) }
+        let earlier = kept[connection]
+        let earlierBytes = earlier?.memoryBytes ?? 0
+        let wantedBytes = targets.reduce(0) { $0 + $1.memoryBytes }
+        if let earlier, wantedBytes <= earlierBytes { return earlier.context }
+        guard memoryBytes - earlierBytes + wantedBytes <= Self.maximumMemoryBytes else { return nil }
+        let context = earlier?.context ?? FetchContext.withoutSession(now: now)
+        context.isKept = true
+        kept[connection] = Kept(context: context, kind: kind, memoryBytes: wantedBytes)
+        memoryBytes += wantedBytes - earlierBytes
         return context
     }
 
@@ -61,11 +68,16 @@ struct SessionlessContexts {
         spare = context
     }
 
-    mutating func connectionClosed(_ connection: UInt64) { remove(connection)?.context.close() }
-
-    private mutating func remove(_ connection: UInt64) -> Kept? {
-        guard !kept.isEmpty, let removed = kept.removeValue(forKey: connection) else { return nil }
+    /// Ends the kept context of a connection, if it has one.
+    mutating func discard(of connection: UInt64) {
+        guard !kept.isEmpty, let removed = kept.removeValue(forKey: connection) else { return }
         memoryBytes -= removed.memoryBytes
-        return removed
+        removed.context.close()
+    }
+}
+
+extension FetchContext {
+    fileprivate static func withoutSession(now: MonotonicTime) -> FetchContext {
+        FetchContext(id: 0, usesTopicIDs: false, isPrivileged: false, now: now)
     }
 }

@@ -25,11 +25,13 @@ struct ShardReads: Sendable {
         var results: [FetchedPartition] = []
         results.reserveCapacity(partitions.count)
         var diskReads: [(position: Int, read: PendingRead)] = []
+        var bytes = 0
         for position in partitions.indices {
             results.append(FetchedPartition(index: partitions[position].wanted.index))
-            if let pending = read(partitions[position], on: host, into: &results[position]) {
+            if let pending = read(partitions[position], on: host, bytesBefore: bytes, into: &results[position]) {
                 diskReads.append((position, pending))
             }
+            bytes += results[position].byteCount
         }
         guard !diskReads.isEmpty else {
             completion(results)
@@ -38,16 +40,18 @@ struct ShardReads: Sendable {
         finish(diskReads, results: results, completion: completion)
     }
 
+    /// - Parameter bytesBefore: the bytes that this shard has read from the earlier partitions.
     private func read(
-        _ partition: Partition, on host: PartitionHost, into fetched: inout FetchedPartition
+        _ partition: Partition, on host: PartitionHost, bytesBefore: Int, into fetched: inout FetchedPartition
     ) -> PendingRead? {
         switch host.topics.served(partition.topicID, partition.wanted.index, mustLead: false) {
         case .success(let hosted):
             // The first partition is never left out. Otherwise a faster shard could use up the limit of every response.
             let copyLimit = partition.index == 0 ? nil : copies
-            // This shard cannot know whether its records will be the first. If they do not fit, the fetch leaves them out.
+            // This shard cannot know whether its first records will be the first of the response. If they do not fit, the fetch leaves them out.
             let reader = hosted.reader(
-                partition.wanted, options, budget: partition.budget, atLeastOneBatch: true, copies: copyLimit)
+                partition.wanted, options, budget: max(partition.budget - bytesBefore, 0),
+                atLeastOneBatch: bytesBefore == 0, copies: copyLimit)
             return reader.read(into: &fetched, rack: rack)
         case .failure(let refused):
             fetched.header.errorCode = refused.error

@@ -62,7 +62,7 @@ package final class BrokerShard {
             view: view, environment: environment, dispatcher: dispatcher, peers: mesh.peers { $0.connections })
         self.context.connections = connections
         partitions.events = self
-        environment.closeObservers.append { [fetches] in fetches.sessionless.connectionClosed($0.identity.number) }
+        environment.closeObservers.append { [fetches] in fetches.sessionless.discard(of: $0.identity.number) }
         environment.endpoint = { [view] id, listener in
             guard let broker = view.image.brokers[id], let endpoint = broker.endpoint(listener.name) else { return nil }
             return NodeEndpoint(

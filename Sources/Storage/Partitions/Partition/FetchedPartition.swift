@@ -19,8 +19,8 @@ public struct FetchedPartition: Sendable {
     public private(set) var wasLeftOut = false
     /// Where the reader's feed ended; -1 with an error.
     public internal(set) var readableEnd: Int64 = -1
-    /// The `downloadCount` of that feed.
-    public internal(set) var downloadCount = 0
+    /// The `generation` of that feed.
+    public internal(set) var generation = 0
     /// Whether the records were looked for in the bucket. If there are none, that does not mean that the log has a
     /// gap: the feed tells when to look again.
     public internal(set) var isRemote = false

@@ -242,7 +242,7 @@ public struct PartitionReader {
         if options.readsCommitted { fetched.header.abortedTransactions = [] }
         let feed = PartitionReader.feed(of: hosted.replica, options)
         fetched.readableEnd = feed.end
-        fetched.downloadCount = feed.downloadCount
+        fetched.generation = feed.generation
     }
 
     /// The offset at which the client has to stop.

@@ -49,7 +49,7 @@ extension EventLoop {
         }
     }
 
-    /// Begins to run on a thread.
+    /// Begins to run on a thread. For a guest, `hosting` stays nil if the kernel has no memory to watch its poll.
     ///
     /// - Parameter host: the thread's own event loop; nil if it is this one.
     func join(_ thread: EventLoopThread, index: Int, host: EventLoop?) {
@@ -60,10 +60,10 @@ extension EventLoop {
         let key = host.slots.insert(.guest(self))
         do {
             try host.poll.add(poll.descriptor, events: EventPoll.input, key: key)
+            hosting = (host, key)
         } catch {
-            preconditionFailure("a poll refused that of another event loop: \(error)")
+            host.slots.remove(key)
         }
-        hosting = (host, key)
     }
 
     /// Called on the thread that gives up the event loop, between two ticks.

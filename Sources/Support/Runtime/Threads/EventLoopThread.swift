@@ -176,11 +176,14 @@ final class EventLoopThread {
         keep(group.reassign(loops, of: index, by: change))
     }
 
-    /// Makes these the thread's event loops. The first is its own.
+    /// Makes these the thread's event loops. The first is its own: a thread that has nothing gets that before any guest.
     private func keep(_ kept: [EventLoop]) {
         loops = kept
         guard let own = kept.first else { return }
         precondition(own.groupIndex == index, "a thread has guests only beside its own event loop")
         for loop in kept where loop.thread == nil { loop.join(self, index: index, host: loop === own ? nil : own) }
+        // Each event loop can still run on its own thread, which needs nothing more from the kernel.
+        let hasUnwatchedGuest = kept.dropFirst().contains { $0.hosting == nil }
+        if hasUnwatchedGuest { reassign { [index] in $0.stop(index) } }
     }
 }

@@ -43,7 +43,8 @@ struct ThreadAssignment {
         return merge(thread, isSleeping: isSleeping)
     }
 
-    /// Called by a thread on which an event loop is to end, which only its own thread may do. No threads are merged afterwards.
+    /// Stops the merging of threads for good, and dismisses the guests of this one. A thread calls it if it cannot run a guest,
+    /// or if one of its event loops is to end, which only its own thread may do.
     mutating func stop(_ thread: Int) -> [Move] {
         isMergingOver = true
         return dismissGuests(of: thread)

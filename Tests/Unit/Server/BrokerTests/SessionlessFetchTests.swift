@@ -1,7 +1,11 @@
 import MartletBytes
 import MartletKafkaProtocol
+import MartletPartitions
+import MartletRuntime
 import MartletTesting
 import Testing
+
+@testable import MartletBrokerCore
 
 /// A consumer without a session names many partitions again and again. The broker reads only those that have changed, which
 /// the consumer must not notice.
@@ -68,6 +72,35 @@ import Testing
         try client.receiveDeletedTopic()
         try client.sendFetch(wanted, maximumWait: 0)
         #expect(try client.receiveRows().map(\.error) == wanted.map { _ in .unknownTopicOrPartition })
+    }
+
+    /// The spare context still has the memory of its last request, which may have named 8 MB of topics.
+    @Test func theSpareContextIsNeverKept() {
+        var contexts = SessionlessContexts()
+        let spare = contexts.take(partitions: 1, connection: 1)
+        contexts.release(spare)
+        #expect(contexts.take(partitions: 2, connection: 1) !== spare)
+    }
+
+    @Test func aKeptContextCountsWithItsLargestRequestUntilItsConnectionEnds() {
+        var contexts = SessionlessContexts()
+        #expect(contexts.take(partitions: 20_000, connection: 1).isKept)
+        #expect(contexts.take(partitions: 2, connection: 1).isKept)
+        #expect(!contexts.take(partitions: 20_000, connection: 2).isKept)
+        contexts.discard(of: 1)
+        #expect(contexts.take(partitions: 20_000, connection: 2).isKept)
+    }
+}
+
+extension SessionlessContexts {
+    fileprivate mutating func take(partitions: Int32, connection: UInt64) -> FetchContext {
+        let targets = (0..<partitions).map { partition in
+            FetchTarget(
+                key: FetchKey(topicID: .zero, name: Name("t"), partition: partition, isByID: false),
+                wanted: FetchPartition(index: partition, fetchOffset: 0, partitionMaxBytes: 1))
+        }
+        let options = FetchOptions(version: 4, readsCommitted: false)
+        return take(for: targets, options: options, hasRack: false, connection: connection, now: .zero)
     }
 }
 

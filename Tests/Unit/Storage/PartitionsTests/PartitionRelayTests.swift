@@ -36,6 +36,21 @@ import Testing
         }
         #expect(notified.wait() == 20)
     }
+
+    /// A fetch that has read a partition subscribes only when its other reads have ended.
+    @Test func aLaterSubscriberCanSeeThatTheEpochOrTheLogHasChanged() throws {
+        let thread = try HostThread()
+        let generations: [Int] = try thread.wait { hosted, reply in
+            var generations = [hosted.replica.consumers.generation]
+            _ = hosted.apply(
+                ReplicaAssignment(role: .follower(of: 2), leaderEpoch: 1, replicas: [2, 1], inSyncReplicas: [2, 1]))
+            generations.append(hosted.replica.consumers.generation)
+            hosted.replica.logWasCut()
+            generations.append(hosted.replica.consumers.generation)
+            reply(generations)
+        }
+        #expect(Set(generations).count == 3)
+    }
 }
 
 extension Mailbox<ShardCall<PartitionRelays>> {
