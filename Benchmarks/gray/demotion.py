@@ -14,7 +14,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from benchkit.figures import in_turn, ratios_of, seconds_of, show
+from benchkit.figures import in_turn, ratio_of_pairs, ratios_of, seconds_of, show
 from benchkit.load import Cell, Generator
 from benchkit.servers import new_folder
 from benchkit.usage import cpu_seconds
@@ -92,6 +92,9 @@ def show_pair(name, unit, values, baseline_values):
     show(f"{name}, baseline", baseline_values, unit)
     show(name, values, unit)
     show("    beside the baseline", ratios_of(values, baseline_values), "times", digits=3)
+    if len(values) >= 30:
+        ratio, margin = ratio_of_pairs(values, baseline_values)
+        print(f"    of the sums: {ratio:.3f} ({ratio - margin:.3f}–{ratio + margin:.3f} with a confidence of 95 %)")
 
 
 def start_cluster(binary, shards, stack, options):
@@ -139,8 +142,8 @@ def add_options(parser):
     parser.add_size("--partitions", 300, tiny=3, help="that stay idle in cost")
     parser.add_size("--idle-seconds", 10.0, tiny=0.2, help="of each idle round")
     parser.add_size("--idle-rounds", 3, tiny=1)
-    parser.add_size("--rounds", 20, tiny=1, help="flat out")
-    parser.add_size("--megabytes", 100, tiny=2, help="of each round flat out")
+    parser.add_size("--rounds", 60, tiny=1, help="flat out")
+    parser.add_size("--megabytes", 30, tiny=2, help="of each round flat out")
 
 
 def main(options):

@@ -146,7 +146,7 @@ class Broker:
 
 class Martlet(Broker):
     binary = BINARY
-    # A server has several shards, whatever the machine of the tests has.
+    # A server has several shards, whatever the machine of the tests has. TEST_SHARDS gives another number.
     base_settings = {"martlet.shards": int(os.environ.get("TEST_SHARDS", 3))}
 
     def command(self):
