@@ -15,6 +15,10 @@ enum Exceptions {
             "Sources/Support/Runtime/Threads/EventLoopGroup.swift",
             "an event loop on its way from one thread to another; the proof stands there"
         ),
+        (
+            "Sources/Support/Runtime/ConnectionHandoff.swift",
+            "a connection on its way from one event loop to another; the proof stands there"
+        ),
         ("Sources/Support/Files/UncachedFile.swift", "one job of a pool makes it, reads it and drops it"),
         ("Sources/Support/TLS/OpenSSLObject.swift", "objects of a C library that are built once and allow for threads"),
         ("Sources/Wire/Kerberos/LibraryObject.swift", "objects of a C library that never change and allow for threads"),

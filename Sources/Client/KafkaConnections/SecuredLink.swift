@@ -195,7 +195,7 @@ extension CloseReason {
         case .invalidFrameLength(let length): "a frame of \(length) bytes (is this a Kafka broker's port?)"
         case .idle: "nothing moved for a long time"
         case .noFirstFrame, .frameStalled: "the broker stopped in the middle of a response"
-        case .flushTimedOut, .fileEnded, .drained, .shardEnded: "closed (\(self))"
+        case .flushTimedOut, .fileEnded, .drained, .shardEnded, .detached: "closed (\(self))"
         }
     }
 }

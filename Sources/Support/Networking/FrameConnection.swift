@@ -69,4 +69,6 @@ public enum CloseReason: Hashable, Sendable {
     case drained
     /// The event loop has ended.
     case shardEnded
+    /// The connection is still open, and goes on in another event loop.
+    case detached
 }

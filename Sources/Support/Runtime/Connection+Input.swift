@@ -304,11 +304,7 @@ extension Connection {
         guard state == .open else { return }
         markDirty()
         if !stops.isEmpty {
-            let buffer = eventLoop.inputBuffers.acquire(count)
-            buffer.base.copyMemory(from: start, byteCount: count)
-            input.backlog = buffer
-            input.backlogOffset = 0
-            input.backlogEnd = count
+            copyToBacklog(UnsafeRawBufferPointer(start: start, count: count))
         } else if count < 4 {
             withUnsafeMutableBytes(of: &input.prefix) { destination in
                 destination.copyMemory(from: UnsafeRawBufferPointer(start: start, count: count))
@@ -324,6 +320,29 @@ extension Connection {
             openFrameWindow()
         }
         chargeMemory()
+    }
+
+    private func copyToBacklog(_ bytes: UnsafeRawBufferPointer) {
+        let buffer = eventLoop.inputBuffers.acquire(bytes.count)
+        UnsafeMutableRawBufferPointer(start: buffer.base, count: bytes.count).copyMemory(from: bytes)
+        input.backlog = buffer
+        input.backlogOffset = 0
+        input.backlogEnd = bytes.count
+    }
+
+    /// A copy of the backlog, for another event loop.
+    var undeliveredBytes: [UInt8] {
+        guard let buffer = input.backlog else { return [] }
+        let count = input.backlogEnd - input.backlogOffset
+        return Array(UnsafeRawBufferPointer(start: buffer.base + input.backlogOffset, count: count))
+    }
+
+    /// Delivers the `undeliveredBytes` of a detached connection before anything else.
+    func continueInput(with undelivered: [UInt8]) {
+        guard state == .open else { return }
+        if !undelivered.isEmpty { undelivered.withUnsafeBytes(copyToBacklog) }
+        markDirty()
+        continueInTheNextTick()
     }
 
     /// A complete frame that was not consumed becomes the backlog, with the bytes behind it.

@@ -63,8 +63,10 @@ extension Connection {
         shut(closeReason)
     }
 
-    /// Releases the connection's resources and notifies the handler.
+    /// Leaves the event loop, releases everything but the socket, and notifies the handler.
     func release() {
+        eventLoop.slots.remove(key)
+        eventLoop.connections[id] = nil
         if let timer { eventLoop.cancel(timer) }
         if let pauseTimer { eventLoop.cancel(pauseTimer) }
         timer = nil
@@ -75,8 +77,6 @@ extension Connection {
         releaseOutputBuffer()
         eventLoop.memory.charge(-charged)
         charged = 0
-        gate?.remove(descriptor)
-        Socket.close(descriptor)
         let handler = self.handler
         self.handler = nil
         handler?.closed(closeReason)

@@ -9,7 +9,7 @@ public struct ConnectionID: Hashable, Sendable {
 /// A stream of frames to and from one peer. It belongs to its event loop, as does its handler.
 public final class Connection {
     enum State {
-        /// Frames are received and sent. Can become `inputEnded`, `flushing`, `closed`.
+        /// Frames are received and sent. Can become `inputEnded`, `flushing`, `closed` (also by `detach`).
         case open
         /// No frame will follow; responses are still sent. Can become `flushing`, `closed`.
         case inputEnded
@@ -74,7 +74,7 @@ public final class Connection {
 
     init(
         eventLoop: EventLoop, id: ConnectionID, descriptor: Int32, peer: SocketAddress, local: SocketAddress,
-        options: ConnectionOptions
+        options: ConnectionOptions, transport: Transport
     ) {
         self.eventLoop = eventLoop
         self.id = id
@@ -83,7 +83,7 @@ public final class Connection {
         self.local = local
         self.options = options
         maximumFrameSize = options.maximumFrameSize
-        transport = options.secureTransport.map { .secure($0(descriptor)) } ?? .withoutLayer
+        self.transport = transport
         opened = eventLoop.now
         lastActivity = eventLoop.now
     }

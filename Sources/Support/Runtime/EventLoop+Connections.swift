@@ -2,16 +2,26 @@ extension EventLoop {
     /// The number of connections, those that are being closed included.
     public var connectionCount: Int { connections.count }
 
-    /// Takes over an open socket and makes a connection of it.
+    /// Takes over a new socket and makes a connection of it.
     func open(
         _ descriptor: Int32, peer: SocketAddress, options: ConnectionOptions, key: SlotKey? = nil
     ) throws(SystemError) -> Connection {
         Socket.prepareConnection(descriptor)
+        let transport: Transport = options.secureTransport.map { .secure($0(descriptor)) } ?? .withoutLayer
+        let connection = try attach(descriptor, peer: peer, options: options, transport: transport, key: key)
+        statistics.connectionsOpened += 1
+        return connection
+    }
+
+    /// Makes a connection of a socket that is prepared, and watches it.
+    func attach(
+        _ descriptor: Int32, peer: SocketAddress, options: ConnectionOptions, transport: Transport, key: SlotKey? = nil
+    ) throws(SystemError) -> Connection {
         let local = Socket.localAddress(descriptor) ?? SocketAddress.unspecified
         nextConnection += 1
         let connection = Connection(
             eventLoop: self, id: ConnectionID(number: nextConnection), descriptor: descriptor, peer: peer, local: local,
-            options: options)
+            options: options, transport: transport)
         connection.interest = EventPoll.input
         if let key {
             // The socket was added to epoll while it was connecting.
@@ -28,7 +38,6 @@ extension EventLoop {
             }
         }
         connections[connection.id] = connection
-        statistics.connectionsOpened += 1
         return connection
     }
 
@@ -45,9 +54,9 @@ extension EventLoop {
         let batch = closing
         closing.removeAll(keepingCapacity: true)
         for connection in batch {
-            slots.remove(connection.key)
-            connections[connection.id] = nil
             statistics.connectionsClosed += 1
+            connection.gate?.remove(connection.descriptor)
+            Socket.close(connection.descriptor)
             connection.release()
         }
         for listener in listeners { listener.descriptorWasFreed() }

@@ -4,6 +4,11 @@ import Synchronization
 
 /// Memory that the process has freed, and that the kernel still counts as its own because the allocator keeps it.
 public enum FreedMemory {
+    /// How often a server gives it back.
+    public static let releaseInterval = Interval.seconds(5)
+    /// The bytes of it that a server keeps, because allocating them again would cost more.
+    public static let slack = 4 << 20
+
     /// The bytes that were resident, and those that the allocator had handed out, after the last release.
     private static let lastResident = Atomic<Int>(0)
     private static let lastAllocated = Atomic<Int>(0)

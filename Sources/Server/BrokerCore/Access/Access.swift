@@ -37,11 +37,11 @@ package final class Access {
     /// What the audit has as the listener of the HTTP API.
     package static let httpListener = "console"
 
-    package private(set) var login = Login.anonymous
+    package private(set) var login: Login
     private let manager: AccessManager
     private(set) var peer: SocketAddress
     private(set) var listener: String
-    private var isImpersonating = false
+    private(set) var isImpersonating = false
     private(set) lazy var host = peer.hostText
     private(set) lazy var requester = login.requester(at: peer)
     private var readable = GrantedTopics()
@@ -50,7 +50,8 @@ package final class Access {
     private var replicationGeneration = -1
     private var lastRulings = RequestRulings(request: 0)
 
-    init(_ manager: AccessManager, peer: SocketAddress, listener: String) {
+    init(_ manager: AccessManager, peer: SocketAddress, listener: String, login: Login) {
+        self.login = login
         self.manager = manager
         self.peer = peer
         self.listener = listener

@@ -123,8 +123,7 @@ package final class ConnectionManager {
         let isAdmitted = gate.admit(connection)
         guard isAdmitted else { return nil }
         guard let refusal = countOrRefuse(connection.peer) else {
-            accepted += 1
-            return accept(connection, on: listener, ordinal: accepted)
+            return openSession(of: connection, from: newSessionState(on: listener))
         }
         guard case .quota(let pause) = refusal else { return nil }
         // A refused connection gets no TLS handshake.
@@ -144,19 +143,24 @@ package final class ConnectionManager {
             delay(refusal) { withExtendedLifetime(handoff) {} }
             return
         }
-        accepted += 1
-        let shard = ShardIndex(Int(accepted % UInt64(view.context.shardCount)))
-        peers.send(shard) { [accepted] in $0.adopt(handoff, on: listener, ordinal: accepted) }
+        let state = newSessionState(on: listener)
+        let shard = ShardIndex(Int(state.ordinal % UInt64(view.context.shardCount)))
+        peers.send(shard) { $0.adopt(handoff, with: state) }
     }
 
-    private func adopt(_ handoff: ConnectionHandoff, on listener: ListenerInfo, ordinal: UInt64) {
+    private func newSessionState(on listener: ListenerInfo) -> SessionState {
+        accepted += 1
+        return SessionState(listener: listener, ordinal: accepted, connectedAt: environment.loop.wallTime)
+    }
+
+    private func adopt(_ handoff: ConnectionHandoff, with state: SessionState) {
         guard admits else {
             connectionEnded(handoff.peer)
             return
         }
         do {
-            try environment.loop.adopt(handoff, options: options(for: listener)) {
-                accept($0, on: listener, ordinal: ordinal)
+            try environment.loop.adopt(handoff, options: options(for: state.listener)) {
+                openSession(of: $0, from: state)
             }
         } catch {
             connectionEnded(handoff.peer)
@@ -166,30 +170,68 @@ package final class ConnectionManager {
         }
     }
 
-    private func accept(_ connection: Connection, on listener: ListenerInfo, ordinal: UInt64) -> any ConnectionHandler {
+    private func openSession(of connection: Connection, from state: SessionState) -> any ConnectionHandler {
+        let listener = state.listener
         environment.log.debug(
             "connection opened", metadata: ["peer": "\(connection.peer)", "listener": "\(listener.name)"])
         // A connection from within the process has its user already.
         let sasl = listener.user == nil ? logins.settings.listeners[listener.name] : nil
         let authenticator = sasl.map { SaslAuthenticator($0, dispatcher: server, logins: logins) }
         let session = sessions.open { number in
-            let access = Access(environment.access, peer: connection.peer, listener: listener.name)
+            let access = Access(
+                environment.access, peer: connection.peer, listener: listener.name, login: state.login)
             let identity = SessionIdentity(
-                number: number, ordinal: ordinal, listener: listener, access: access,
+                number: number, ordinal: state.ordinal, listener: listener, access: access,
                 isRestricted: environment.access.authorizer != nil)
             return ClientSession(
                 environment, server: authenticator ?? server, connection: connection, identity: identity)
         }
-        session.usage.activity.connectedAt = environment.loop.wallTime
+        session.usage.activity.connectedAt = state.connectedAt
+        session.usage.software = state.software
         if let user = listener.user { session.identity.access.impersonate(user, at: connection.peer) }
         handshakes.opened(session)
         guard let authenticator else { return session }
+        if let open = state.saslLogin {
+            authenticator.resume(open, as: state.login)
+        } else {
+            authenticator.awaitLogin(session)
+        }
         return SaslConnection(authenticator, session: session)
+    }
+
+    // MARK: Moving and closing
+
+    /// Moves a connection to another shard, which serves the present request from its beginning. The client keeps its login, but
+    /// nothing that services have for the connection: for them it closes.
+    ///
+    /// - Returns: false if the connection has to stay. The caller then serves the request.
+    func move(_ session: ClientSession, to shard: ShardIndex) -> Bool {
+        // On the other shard, a new login would give an impersonating connection the broker's own permissions back.
+        guard !session.identity.access.isImpersonating else { return false }
+        // A produce with acks=0 may still be refused, which has to close the connection.
+        guard session.usage.activity.writes.isEmpty else { return false }
+        let resume = session.postpone()
+        let leave = { [peers] in
+            let state = SessionState(session)
+            guard let handoff = session.connection.detach() else {
+                // The connection has ended meanwhile.
+                resume()
+                return
+            }
+            peers.send(shard) { $0.adopt(handoff, with: state) }
+        }
+        if session.connection.isDetachable {
+            environment.loop.perform(leave)
+        } else {
+            session.connection.whenOutputIsSent = leave
+        }
+        return true
     }
 
     private func closed(_ session: ClientSession) {
         handshakes.closed(session)
         sessions.remove(session.identity.number)
+        guard session.connection.closeReason != .detached else { return }
         environment.log.debug(
             "connection closed",
             metadata: ["peer": "\(session.connection.peer)", "listener": "\(session.identity.listener.name)"])

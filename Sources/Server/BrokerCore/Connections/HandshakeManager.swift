@@ -37,16 +37,23 @@ final class HandshakeManager {
     /// Uses `tls` for the listener's new connections, and closes those whose certificate it revokes.
     func renew(_ listener: String, with tls: ListenerTLS, sessions: some Sequence<ClientSession>) {
         listeners[listener] = tls
-        for session in sessions where session.identity.listener.name == listener {
-            guard transport(of: session)?.peerChain.contains(where: tls.context.hasRevoked) == true else {
-                continue
-            }
-            close(session, because: .certificate("certificate revoked"))
-        }
+        for session in sessions where session.identity.listener.name == listener { closeIfRevoked(session) }
     }
 
     func opened(_ session: ClientSession) {
-        transport(of: session)?.acceptor = Acceptor(manager: self, session: session)
+        guard let transport = transport(of: session) else { return }
+        if transport.isEstablished {
+            // The connection comes from another shard. Neither has checked it against a list that came while it was on its way.
+            closeIfRevoked(session)
+        } else {
+            transport.acceptor = Acceptor(manager: self, session: session)
+        }
+    }
+
+    private func closeIfRevoked(_ session: ClientSession) {
+        guard let chain = transport(of: session)?.peerChain else { return }
+        guard chain.contains(where: tls(of: session).context.hasRevoked) else { return }
+        close(session, because: .certificate("certificate revoked"))
     }
 
     func closed(_ session: ClientSession) {

@@ -46,16 +46,31 @@ struct FetchInterests {
 
     /// Makes the partitions those of a request, in its order. If it names one twice, the later row counts.
     mutating func replace(with targets: [FetchTarget], in context: FetchContext) {
+        // librdkafka names its partitions in one order, but begins each request at another. So few have to be looked up.
+        if let key = targets.first?.key, let first = self[key] { rotate(toBeginAt: first.position) }
         var count = 0
         for index in targets.indices {
-            let interest = self[targets[index].key] ?? append(targets[index], in: context)
+            let isNext = count < all.count && all[count].target.key == targets[index].key
+            let interest = isNext ? all[count] : self[targets[index].key] ?? append(targets[index], in: context)
             interest.request(targets[index].wanted)
             let isRepeated = interest.position < count
             if isRepeated { continue }
             move(interest, to: count)
             count += 1
         }
-        while all.count > count { remove(all[count].target.key)?.withdraw() }
+        let unnamed = Array(all[count...])
+        for interest in unnamed {
+            _ = remove(interest.target.key)
+            interest.withdraw()
+        }
+    }
+
+    private mutating func rotate(toBeginAt position: Int) {
+        guard position > 0 else { return }
+        let skipped = Array(all[..<position])
+        all.removeFirst(position)
+        all += skipped
+        for index in all.indices { all[index].position = index }
     }
 
     /// Lets a partition change places with the one at `position`.

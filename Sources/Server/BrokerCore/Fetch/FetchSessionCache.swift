@@ -13,6 +13,10 @@ struct FetchSessionCache {
     /// Each partition of the cluster raises that limit by what its two followers need. A follower without a session would name
     /// all its partitions in every request.
     private static let memoryBytesPerPartition = 640
+    /// The epoch of a request that opens a session.
+    static let initialEpoch: Int32 = 0
+    /// The epoch of a request that has no session.
+    private static let finalEpoch: Int32 = -1
 
     /// The number of partitions that the cluster has.
     var clusterPartitionCount = 0
@@ -58,11 +62,9 @@ struct FetchSessionCache {
 
     /// Finds what a request's session ID and epoch stand for, and advances or closes the session that they name.
     mutating func resolve(sessionID: Int32, epoch: Int32, usesTopicIDs: Bool, now: MonotonicTime) -> Resolution {
-        let initialEpoch: Int32 = 0
-        let finalEpoch: Int32 = -1
-        if epoch == initialEpoch || epoch == finalEpoch {
+        if epoch == Self.initialEpoch || epoch == Self.finalEpoch {
             if sessionID != 0 { remove(sessionID) }
-            return epoch == finalEpoch ? .sessionless : .new
+            return epoch == Self.finalEpoch ? .sessionless : .new
         }
         guard let session = sessions[sessionID] else { return .rejected(.fetchSessionIdNotFound) }
         guard session.nextEpoch == epoch else { return .rejected(.invalidFetchSessionEpoch) }

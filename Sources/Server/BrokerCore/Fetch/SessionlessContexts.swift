@@ -17,7 +17,7 @@ struct SessionlessContexts {
         let context: FetchContext
         let kind: Kind
         /// That of its largest request, because its arrays do not shrink.
-        let memoryBytes: Int
+        var memoryBytes = 0
     }
 
     /// Approximate limit of the memory of all kept contexts. Further consumers have all partitions read for each request.
@@ -49,17 +49,17 @@ struct SessionlessContexts {
         for targets: [FetchTarget], options: FetchOptions, connection: UInt64, now: MonotonicTime
     ) -> FetchContext? {
         let kind = Kind(version: options.version, readsCommitted: options.readsCommitted)
-        if let earlier = kept[connection], earlier.kind != kind { discard(of: connection) }
-        let earlier = kept[connection]
-        let earlierBytes = earlier?.memoryBytes ?? 0
+        if kept[connection]?.kind != kind { discard(of: connection) }
+        var entry = kept[connection] ?? Kept(context: .withoutSession(now: now), kind: kind)
         let wantedBytes = targets.reduce(0) { $0 + $1.memoryBytes }
-        if let earlier, wantedBytes <= earlierBytes { return earlier.context }
-        guard memoryBytes - earlierBytes + wantedBytes <= Self.maximumMemoryBytes else { return nil }
-        let context = earlier?.context ?? FetchContext.withoutSession(now: now)
-        context.isKept = true
-        kept[connection] = Kept(context: context, kind: kind, memoryBytes: wantedBytes)
-        memoryBytes += wantedBytes - earlierBytes
-        return context
+        let addedBytes = wantedBytes - entry.memoryBytes
+        guard addedBytes > 0 else { return entry.context }
+        guard memoryBytes + addedBytes <= Self.maximumMemoryBytes else { return nil }
+        memoryBytes += addedBytes
+        entry.memoryBytes = wantedBytes
+        entry.context.isKept = true
+        kept[connection] = entry
+        return entry.context
     }
 
     mutating func release(_ context: FetchContext) {

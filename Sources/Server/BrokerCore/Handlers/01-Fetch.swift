@@ -48,6 +48,12 @@ enum FetchHandler {
                 return
             }
         }
+        if isFollower, parameters.sessionEpoch == FetchSessionCache.initialEpoch {
+            // The request closes the session that it names, which only this shard could do.
+            manager.sessions.remove(parameters.sessionId)
+            let hasMoved = moveConnection(of: context, toOwnerOf: targets)
+            if hasMoved { return }
+        }
         let now = manager.loop.now
         if isFollower, context.image.brokers[NodeID(parameters.replicaId)] != nil {
             manager.followers[NodeID(parameters.replicaId)] = now
@@ -106,6 +112,18 @@ enum FetchHandler {
             reply: context.reply, options: options, limits: limits(parameters, context: context),
             sessionID: hasEnded ? 0 : fetchContext.id, isFull: isFull, rack: rack)
         FetchOperation(request, context: fetchContext, session: context.session, manager: manager).start()
+    }
+
+    /// Moves a follower's connection to the shard that owns all partitions of its new session, if that is another one.
+    ///
+    /// Each shard of a follower has its own connection. Between brokers with the same number of shards, no fetch of a follower
+    /// therefore crosses shards. The owner follows from the topic's ID, so this broker need not know the topic yet.
+    private static func moveConnection(of context: RequestContext, toOwnerOf targets: [FetchTarget]) -> Bool {
+        guard targets.allSatisfy(\.key.isByID), let connections = context.shard.connections else { return false }
+        let host = context.shard.partitions
+        let owners = Set(targets.lazy.map { host.environment.owner(of: $0.key.topicID, $0.key.partition) })
+        guard owners.count == 1, let owner = owners.first, owner != host.peers.index else { return false }
+        return connections.move(context.session, to: owner)
     }
 
     /// The bytes of the topics' names, counted once for each partition.

@@ -28,6 +28,12 @@ final class SaslAuthenticator: RequestServer {
         case shut
     }
 
+    /// What is known of a completed login besides its user. It moves to another shard with its connection.
+    struct OpenLogin: Sendable {
+        fileprivate let end: MonotonicTime
+        fileprivate let attempt: (user: String?, mechanism: String)
+    }
+
     private let settings: SaslSettings.Listener
     private let dispatcher: RequestDispatcher
     private let logins: LoginManager
@@ -52,6 +58,19 @@ final class SaslAuthenticator: RequestServer {
         timer = session.environment.loop.schedule(after: timeout) { [self] in
             refuse("no login within martlet.connection.first.request.timeout.ms", session: session)
         }
+    }
+
+    /// nil while the client logs in.
+    var openLogin: OpenLogin? {
+        guard case .open(let end) = state else { return nil }
+        return OpenLogin(end: end, attempt: attempt)
+    }
+
+    /// Goes on with a login from another shard, until the same time.
+    func resume(_ open: OpenLogin, as login: Login) {
+        state = .open(until: open.end)
+        self.login = login
+        attempt = open.attempt
     }
 
     func closed(_ reason: CloseReason, session: ClientSession) {
@@ -235,7 +254,6 @@ final class SaslConnection: ConnectionHandler {
     init(_ authenticator: SaslAuthenticator, session: ClientSession) {
         self.authenticator = authenticator
         self.session = session
-        authenticator.awaitLogin(session)
     }
 
     func received(_ frame: UnsafeMutableRawBufferPointer) -> FrameDisposition {

@@ -8,8 +8,6 @@ final class MemoryReleaser {
     /// A request without records, or the response to it, is large from these sizes on.
     static let largeRequestBytes = 256 << 10
     static let largeResponseBytes = 1 << 20
-    /// Free memory that is kept, because allocating it again would cost more.
-    private static let slack = 4 << 20
 
     private let loop: EventLoop
     private let pool: BlockingPool
@@ -25,7 +23,7 @@ final class MemoryReleaser {
     ///
     /// - Parameter trimsAllHeaps: true for one shard of the process.
     func start(trimsAllHeaps: Bool) {
-        loop.repeat(every: .seconds(5)) { [unowned self] in
+        loop.repeat(every: FreedMemory.releaseInterval) { [unowned self] in
             releaseOwnMemory()
             if trimsAllHeaps { self.trimAllHeaps() }
         }
@@ -41,7 +39,7 @@ final class MemoryReleaser {
     private func releaseIfGrown() {
         guard !isMeasuring else { return }
         isMeasuring = true
-        loop.run(on: pool, job: { FreedMemory.hasGrown(by: MemoryReleaser.slack) }) { [self] hasGrown in
+        loop.run(on: pool, job: { FreedMemory.hasGrown(by: FreedMemory.slack) }) { [self] hasGrown in
             isMeasuring = false
             guard hasGrown else { return }
             loop.releaseInputBuffers()
@@ -52,13 +50,13 @@ final class MemoryReleaser {
 
     private func releaseOwnMemory() {
         loop.releaseOutputBuffers()
-        FreedMemory.releaseEndOfOwnHeap(above: MemoryReleaser.slack)
+        FreedMemory.releaseEndOfOwnHeap(above: FreedMemory.slack)
     }
 
     private func trimAllHeaps() {
         guard !isTrimming else { return }
         isTrimming = true
-        loop.run(on: pool, job: { FreedMemory.release(above: MemoryReleaser.slack) }) {
+        loop.run(on: pool, job: { FreedMemory.release(above: FreedMemory.slack) }) {
             self.isTrimming = false
         }
     }

@@ -32,9 +32,8 @@ extension EventLoop {
     /// Whether messages wait, or the sockets of a guest have events.
     var hasInput: Bool { hasEventsAsGuest || waker.isSignalled }
 
-    /// Polls the sockets if the host's poll has found that they have events. Returns the number of events.
-    func collectEventsAsGuest() -> Int {
-        guard hasEventsAsGuest else { return 0 }
+    /// Polls the sockets without waiting. Returns the number of events.
+    func collectEvents() -> Int {
         hasEventsAsGuest = false
         return poll.wait(milliseconds: 0)
     }
@@ -49,21 +48,26 @@ extension EventLoop {
         }
     }
 
-    /// Begins to run on a thread. For a guest, `hosting` stays nil if the kernel has no memory to watch its poll.
-    ///
-    /// - Parameter host: the thread's own event loop; nil if it is this one.
-    func join(_ thread: EventLoopThread, index: Int, host: EventLoop?) {
+    /// Begins to run on a thread.
+    func join(_ thread: EventLoopThread, index: Int) {
         self.thread = thread
         statistics.threadIndex = index
         waker.move(toThread: index)
-        guard let host else { return }
+    }
+
+    /// Begins to run on the thread of another event loop, whose poll watches this one's from now on.
+    ///
+    /// - Throws: if the kernel has no memory for that.
+    func join(_ thread: EventLoopThread, index: Int, asGuestOf host: EventLoop) throws(SystemError) {
         let key = host.slots.insert(.guest(self))
         do {
             try host.poll.add(poll.descriptor, events: EventPoll.input, key: key)
-            hosting = (host, key)
         } catch {
             host.slots.remove(key)
+            throw error
         }
+        hosting = (host, key)
+        join(thread, index: index)
     }
 
     /// Called on the thread that gives up the event loop, between two ticks.

@@ -8,10 +8,8 @@ final class EventLoopThread {
     private static let longestRound = Interval.milliseconds(2)
     /// The load is reported after this time, or as soon as it is certain to be too high.
     private static let loadPeriod = Interval.milliseconds(100)
-    private static let busyTimeOfSplit = Interval.milliseconds(Int64(100 * ThreadAssignment.splitLoad))
-    /// A thread without event loops gives back its heap so often, as an event loop would.
-    private static let heapReleaseInterval = Interval.seconds(5)
-    private static let heapSlack = 4 << 20
+    private static let busyTimeOfSplit = Interval(
+        nanoseconds: Int64(Double(loadPeriod.nanoseconds) * ThreadAssignment.splitLoad))
 
     private let group: EventLoopGroup
     private let index: Int
@@ -47,13 +45,13 @@ final class EventLoopThread {
                 continue
             }
             if own.isStopping {
-                dismissGuestsForStop()
+                dismissGuestsForGood()
                 own.leaveThread()
                 own.end()
                 return
             }
             runRound(own)
-            if loops.dropFirst().contains(where: \.isStopping) { dismissGuestsForStop() }
+            if loops.dropFirst().contains(where: \.isStopping) { dismissGuestsForGood() }
             reportLoadIfDue()
         }
     }
@@ -86,7 +84,10 @@ final class EventLoopThread {
         var hasTicked = false
         for loop in loops where loop.hasInput || loop.due <= now {
             guard !loop.isStopping else { continue }
-            tick(loop, eventCount: loop.collectEventsAsGuest())
+            // After a long tick of another event loop, the thread's last wait is out of date. A deadline would then time out a
+            // peer whose response has arrived meanwhile.
+            let needsPoll = loop.hasEventsAsGuest || isRoundOver
+            tick(loop, eventCount: needsPoll ? loop.collectEvents() : 0)
             hasTicked = true
         }
         return hasTicked
@@ -129,10 +130,11 @@ final class EventLoopThread {
     private func waitForLoops() {
         waker.announceSleep()
         if !waker.hasArrivals {
-            waker.sleep(atMost: EventLoopThread.heapReleaseInterval)
+            waker.sleep(atMost: FreedMemory.releaseInterval)
         }
         waker.endSleep()
-        FreedMemory.releaseEndOfOwnHeap(above: EventLoopThread.heapSlack)
+        // No event loop does this for the thread now.
+        FreedMemory.releaseEndOfOwnHeap(above: FreedMemory.slack)
         now = .current()
         beginPeriod()
     }
@@ -170,7 +172,7 @@ final class EventLoopThread {
         busyInPeriod = .zero
     }
 
-    private func dismissGuestsForStop() { reassign { [index] in $0.stop(index) } }
+    private func dismissGuestsForGood() { reassign { [index] in $0.stopMerging(dismissingGuestsOf: index) } }
 
     private func reassign(by change: (inout ThreadAssignment) -> [ThreadAssignment.Move]) {
         keep(group.reassign(loops, of: index, by: change))
@@ -181,9 +183,12 @@ final class EventLoopThread {
         loops = kept
         guard let own = kept.first else { return }
         precondition(own.groupIndex == index, "a thread has guests only beside its own event loop")
-        for loop in kept where loop.thread == nil { loop.join(self, index: index, host: loop === own ? nil : own) }
-        // Each event loop can still run on its own thread, which needs nothing more from the kernel.
-        let hasUnwatchedGuest = kept.dropFirst().contains { $0.hosting == nil }
-        if hasUnwatchedGuest { reassign { [index] in $0.stop(index) } }
+        if own.thread == nil { own.join(self, index: index) }
+        do {
+            for guest in kept where guest.thread == nil { try guest.join(self, index: index, asGuestOf: own) }
+        } catch {
+            // Each event loop can still run on its own thread, which needs nothing more from the kernel.
+            dismissGuestsForGood()
+        }
     }
 }

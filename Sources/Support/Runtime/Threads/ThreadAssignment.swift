@@ -45,7 +45,7 @@ struct ThreadAssignment {
 
     /// Stops the merging of threads for good, and dismisses the guests of this one. A thread calls it if it cannot run a guest,
     /// or if one of its event loops is to end, which only its own thread may do.
-    mutating func stop(_ thread: Int) -> [Move] {
+    mutating func stopMerging(dismissingGuestsOf thread: Int) -> [Move] {
         isMergingOver = true
         return dismissGuests(of: thread)
     }

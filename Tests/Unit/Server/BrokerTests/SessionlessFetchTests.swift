@@ -31,7 +31,10 @@ import Testing
             case 1: positions[chosen] = Int64.random(in: 0...ends[chosen], using: &generator)
             default: positions[chosen] = ends[chosen]
             }
-            let named = Self.partitions.shuffled(using: &generator).dropLast(Int.random(in: 0...2, using: &generator))
+            // librdkafka rotates its partitions, and other clients name them in any order.
+            let rotated = Array(Self.partitions[chosen...] + Self.partitions[..<chosen])
+            let ordered = Bool.random(using: &generator) ? rotated : rotated.shuffled(using: &generator)
+            let named = ordered.dropLast(Int.random(in: 0...2, using: &generator))
             try consumer.sendFetch(named.map { ($0, positions[Int($0)]) }, maximumWait: 0)
             let expected = named.map { partition in
                 let end = ends[Int(partition)]

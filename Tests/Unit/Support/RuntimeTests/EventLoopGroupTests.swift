@@ -37,6 +37,37 @@ import Testing
         #expect(events.next() == "due")
     }
 
+    /// Otherwise a request would time out although its response has arrived.
+    @Test func inputComesBeforeADeadlineAfterALongTickOfAnotherGuest() throws {
+        let group = try TestGroup(count: 3)
+        defer { group.stop() }
+        #expect(try group.waitForThreads(1))
+        var ends: [Int32] = [0, 0]
+        try #require(pipe(&ends) == 0)
+        try #require(fcntl(ends[0], F_SETFL, O_NONBLOCK) == 0)
+        defer { for end in ends { close(end) } }
+        let (readEnd, writeEnd) = (ends[0], ends[1])
+        let unreadAtDeadline = Reports<Int>()
+        let readAll = { @Sendable () -> Int in
+            var byte: UInt8 = 0
+            return max(read(readEnd, &byte, 1), 0)
+        }
+        group.run(on: 2) { loop in
+            let watch = try? loop.watch(readEnd, for: .input) { _ in _ = readAll() }
+            loop.schedule(after: .milliseconds(100)) {
+                watch?.cancel()
+                unreadAtDeadline.report(readAll())
+            }
+            group.run(on: 1) { _ in
+                write(writeEnd, "x", 1)
+                usleep(200_000)
+            }
+        }
+        #expect(unreadAtDeadline.next() == 0)
+        // The pipe is closed only when the long tick has ended.
+        #expect(try group.threadIndex(of: 1) != nil)
+    }
+
     /// A message that is lost, or whose receiver is not woken, ends the chain.
     @Test func aChainOfMessagesSurvivesTheMoves() throws {
         let group = try TestGroup(count: 5)

@@ -43,7 +43,8 @@ import Testing
 
     @Test func afterAStopEachEventLoopStaysOnItsThread() {
         var assignment = merged(count: 3)
-        #expect(assignment.stop(0) == [Move(loops: [1], thread: 1), Move(loops: [2], thread: 2)])
+        #expect(
+            assignment.stopMerging(dismissingGuestsOf: 0) == [Move(loops: [1], thread: 1), Move(loops: [2], thread: 2)])
         for thread in 0..<3 { #expect(assignment.report(0, of: thread) == []) }
     }
 
