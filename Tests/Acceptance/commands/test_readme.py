@@ -91,6 +91,7 @@ def test_the_figures_of_the_readme_are_those_of_the_page_about_performance(readm
         measured["Java's producer, 256 partitions, flat out", "MB/s"],
         measured["Java's producer, 256 partitions, flat out", "CPU s/GB"],
         measured["one broker, 16 MB/s, two consumers", "CPU s/GB"],
+        measured["three brokers, 8 MB/s, three replicas", "CPU s/GB"],
     ]
 
 
