@@ -32,11 +32,11 @@ struct ClusterMembers {
     }
 
     /// Whether a broker may join the in-sync replicas with this registration. A demoted one joins only where too few are left.
-    func mayJoin(_ node: NodeID, epoch: BrokerEpoch, inSyncReplicasOf leader: Partition) -> Bool {
+    func mayJoin(_ node: NodeID, epoch: BrokerEpoch, inSyncCount: Int, minimumInSyncReplicas: Int) -> Bool {
         guard active[node] == epoch else { return false }
         guard demoted.contains(node) else { return true }
-        let floor = Demotion.floor(minimumInSyncReplicas: leader.minimumInSyncReplicas)
-        return leader.inSyncReplicaCount < floor && !PlantedBug.demotedReplicaStaysOutBelowFloor.isOn
+        let floor = Demotion.floor(minimumInSyncReplicas: minimumInSyncReplicas)
+        return inSyncCount < floor && !PlantedBug.demotedReplicaStaysOutBelowFloor.isOn
     }
 
     /// Whether the broker is in this rack, and neither fenced, stopping nor demoted.

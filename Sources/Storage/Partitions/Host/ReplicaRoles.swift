@@ -144,8 +144,11 @@ public final class ReplicaRoles {
         let maximumLag = Interval.milliseconds(resources.configuration.current.replication.maximumLag)
         var proposals: [InSyncProposal] = []
         for hosted in resources.outcomes.changing {
+            // The closure runs while the leader's state is being changed, and so must not read it.
+            let inSyncCount = hosted.replica.inSyncReplicaCount
+            let minimum = hosted.replica.minimumInSyncReplicas
             let proposal = hosted.replica.proposal(now: now, maximumLag: maximumLag) { node, epoch in
-                members.mayJoin(node, epoch: epoch, inSyncReplicasOf: hosted.replica)
+                members.mayJoin(node, epoch: epoch, inSyncCount: inSyncCount, minimumInSyncReplicas: minimum)
             }
             if let proposal { proposals.append(proposal) }
         }
