@@ -628,7 +628,10 @@ let testTargets: [Target] = [
     testSupport("Models/BucketModels", ["Bytes", "ModelSupport", "ObjectStorage", "Runtime"]),
     testSupport(
         "Models/DeferralModels",
-        ["BugInjection", "Bytes", "Clocks", "KafkaMessages", "ModelSupport", "Records", "ShareDelivery"]),
+        [
+            "BugInjection", "Bytes", "Clocks", "KafkaMessages", "KafkaProtocol", "ModelSupport", "Records",
+            "ShareDelivery",
+        ]),
     testSupport(
         "Simulator",
         [

@@ -22,6 +22,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *
  * <pre>
  * keyed    COUNT KEYS CODEC STUCK_PERCENT          writes jobs with random keys; the first job of the stuck key is due in a day
+ * remind   COUNT                                   writes jobs that are due within a day, each with a key of its own
  * plain    COUNT                                   writes jobs without keys
  * delayed  COUNT SOON_COUNT FIRST_DUE_MS           writes jobs that are due within a day, and among them some due each millisecond
  * share    GROUP MEMBERS WORK_MS LEAD_IN SECONDS   prints the jobs a second, and the 99th percentile of their lateness in ms
@@ -42,6 +43,7 @@ public final class Jobs {
                 settings.put("compression.type", words[5]);
                 writeKeyed(settings, topic, Integer.parseInt(words[3]), Integer.parseInt(words[4]), Integer.parseInt(words[6]));
             }
+            case "remind" -> writeReminders(settings, topic, Integer.parseInt(words[3]));
             case "plain" -> write(settings, Integer.parseInt(words[3]), () -> job(topic, null, 0));
             case "delayed" -> writeDelayed(settings, topic, Integer.parseInt(words[3]), Integer.parseInt(words[4]), Long.parseLong(words[5]));
             default -> {
@@ -68,6 +70,12 @@ public final class Jobs {
             boolean isSoon = RANDOM.nextInt(count) < soonCount;
             return job(topic, null, firstDue + (isSoon ? RANDOM.nextLong(soonCount) : RANDOM.nextLong(3_600_000, 86_400_000)));
         });
+    }
+
+    private static void writeReminders(Map<String, Object> settings, String topic, int count) {
+        AtomicLong customer = new AtomicLong();
+        long now = System.currentTimeMillis();
+        write(settings, count, () -> job(topic, "customer-" + customer.getAndIncrement(), now + RANDOM.nextLong(3_600_000, 86_400_000)));
     }
 
     private static void write(Map<String, Object> settings, int count, Supplier<ProducerRecord<byte[], byte[]>> jobs) {

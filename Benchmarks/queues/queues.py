@@ -8,8 +8,9 @@ Loads: in *rate* 16 members accept a backlog of batches of 16 KiB without work. 
 of its records. In *latency* 16 members wait for 1,000 records a second, which are produced with acks=all and without
 lingering.
 
-Two more loads run only on request, and only on Martlet. *order* is *work* over 10,000 keys, with and without an
-order by key. *schedule* has 10 million scheduled records. Both need KAFKA_HOME for Java's clients.
+Three more loads run only on request, and only on Martlet. *order* is *work* over 10,000 keys, with and without an
+order by key. *schedule* has 10 million scheduled records. *reminders* has a million in one ordered partition, each with
+its own key. All three need KAFKA_HOME for Java's clients.
 """
 
 import collections

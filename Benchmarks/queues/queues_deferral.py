@@ -1,4 +1,6 @@
-"""The loads *order* and *schedule* of queues.py. Kafka has neither feature, so Martlet is compared with itself."""
+"""The loads *order*, *schedule* and *reminders* of queues.py. Kafka has neither order nor delays,
+so Martlet is compared with itself.
+"""
 
 import collections
 import json
@@ -7,18 +9,22 @@ import re
 import statistics
 import subprocess
 import sys
+import time
 
 from benchkit.compiling import compile_java
+from benchkit.figures import in_turn, ratios_of, summary
 from benchkit.servers import create_topics
 from benchkit.usage import cpu_seconds
 from testkit import brokers, http_api, queues
 from testkit.cli import call, martlet
+from testkit.waiting import wait_until
 
 PARTITIONS = 6
 KEYS = 10_000
 KEYED_JOBS = 1_500_000
 SCHEDULED_JOBS = 10_000_000
 OTHER_JOBS = 3_000_000
+REMINDERS = 1_000_000
 # So many of the scheduled jobs fall due, 1,000 a second, before the rate of the other jobs is measured.
 DUE_JOBS = 30_000
 DELAYS = "martlet.share.delay.max.ms=172800000"
@@ -73,13 +79,13 @@ class Server:
         jobs, sent_bytes, cpu = (after - earlier for after, earlier in zip(self.counters(topic), before))
         return Figures(rate, sent_bytes / jobs, cpu / jobs)
 
-    def generate(self, group, topic, backlog, *, members, work, lead_in, seconds):
+    def generate(self, group, topic, backlog, *, members, work, lead_in, seconds, partitions=PARTITIONS):
         words = [
             self.broker.port,
             self.broker.pid,
             group,
             topic,
-            PARTITIONS,
+            partitions,
             backlog,
             members,
             work,
@@ -173,4 +179,48 @@ def measure_schedule(server, options):
     print(f"| rate of a group with a longest delay, to one without | {ratio('idle', 'none'):.2f} × | |\n")
 
 
-LOADS = {"order": measure_order, "schedule": measure_schedule}
+def measure_reminders(server, options):
+    """One ordered partition has a million scheduled jobs with different keys, and another has none."""
+    count, other_jobs = int(REMINDERS * options.scale), int(KEYED_JOBS * options.scale)
+    groups = {}
+    for topic in ("without", "with"):
+        create_topics(server.broker, topic, partitions=1)
+        groups[topic] = server.new_group(ORDERED)
+    server.java("remind", "with", count)
+
+    def has_reached_all():
+        http_api.Api(server.broker).post("/topics/with/jobs", group=groups["with"], limit=1, waitMs=100)
+        return server.scheduled(groups["with"]) == count
+
+    def take_next_job():
+        """A job with a new key is delivered only when the broker knows all scheduled keys."""
+        job = f"{time.time_ns()}:job\n"
+        martlet("produce", "with", "--key-separator", ":", broker=server.broker, input=job, status=0)
+        call(server.broker, "consume", "with", "--share", "--group", groups["with"], "--count", "1")
+
+    before = server.broker.resident_bytes()
+    take_next_job()
+    wait_until(has_reached_all)
+    memory = server.broker.resident_bytes() - before
+    server.broker.stop()
+    server.broker.start()
+    began = time.monotonic()
+    take_next_job()
+    restart_seconds = time.monotonic() - began
+
+    rates = collections.defaultdict(list)
+    for topic in groups:
+        server.java("keyed", topic, other_jobs, KEYS, "none", 0)
+    for number in range(options.rounds):
+        for topic in in_turn(groups, number):
+            load = {"members": 100, "work": 0.005, "lead_in": options.lead_in, "seconds": options.seconds}
+            rates[topic].append(server.generate(groups[topic], topic, other_jobs, partitions=1, **load))
+    print(f"| {count:,} scheduled jobs with different keys in one partition | measured | wanted |\n|---|--:|--:|")
+    print(f"| added resident memory | {memory / 1e6:.0f} MB | ≤ 200 MB |")
+    ratios = ratios_of(rates["with"], rates["without"])
+    print(f"| rate of other keys, to that without them | {summary(ratios)} | ≥ 0.8 × |")
+    print(f"| jobs of other keys a second | {statistics.median(rates['with']):,.0f} | |")
+    print(f"| from a restart to the first job of a new key | {restart_seconds:.1f} s | |\n")
+
+
+LOADS = {"order": measure_order, "schedule": measure_schedule, "reminders": measure_reminders}

@@ -106,6 +106,42 @@ def test_a_key_has_one_job_at_a_time_over_retries_and_crashes(broker, queue):
     assert numbers(take(broker, 1)) == [0]
 
 
+@pytest.mark.parametrize("stop", ["stop", "kill"])
+def test_a_locked_key_stays_locked_over_a_restart(broker, queue, stop):
+    queue.set(ORDERED, "share.record.lock.duration.ms=60000")
+    add(queue, (0, "ann"), (1, "ann"), (2, None))
+    with queues.consumer(broker.address) as worker:
+        wait_until(lambda: worker.poll(0.5))
+        getattr(broker, stop)()
+        broker.start()
+        add(queue, (3, "bob"))
+        assert numbers(take(broker, 2)) == [2, 3] and offered(broker) == []
+
+
+def test_a_worker_that_closes_gives_up_its_keys(broker, queue):
+    queue.set(ORDERED, "share.record.lock.duration.ms=60000")
+    add(queue, (0, "ann"))
+    with queues.consumer(broker.address) as worker:
+        wait_until(lambda: worker.poll(0.5))
+    wait_until(lambda: numbers(offered(broker)) == [0], seconds=50)
+
+
+def test_a_redelivered_job_waits_for_the_turn_of_its_key(broker, queue):
+    queue.set(ORDERED)
+    add(queue, *[(number, "ann") for number in range(4)])
+    for _ in range(2):
+        acknowledge(broker, accept=take(broker, 1))
+    held = take(broker, 1)
+    queue.call("group", "redeliver", "workers", "jobs-0@0", "jobs-0@1")
+    assert offered(broker) == []
+    acknowledge(broker, accept=held)
+    restart(broker)
+    for number in (0, 1, 3):
+        jobs = take(broker, 1)
+        assert numbers(jobs) == [number] and offered(broker) == []
+        acknowledge(broker, accept=jobs)
+
+
 def test_the_accept_of_a_worker_whose_lock_has_ended_is_refused(broker, queue):
     queue.set(ORDERED, "share.record.lock.duration.ms=1000")
     add(queue, (0, "ann"))
@@ -207,8 +243,47 @@ def test_a_delayed_job_holds_up_only_its_key(broker, queue):
     acknowledge(broker, accept=take(broker, 1))
     assert offered(broker) == [] and blocked(queue) == [("ann", 0, "scheduled", 1)]
     assert (queue.describe()["lag"], state(queue)["scheduled"]) == (0, 2)
+    # The job keeps its time, and so its key waits, although the group has no order and no delays any more.
     queue.set("martlet.share.order=none", "martlet.share.delay.max.ms=0")
-    assert sorted(numbers(take(broker, 2))) == [0, 1]
+    queue.add([3])
+    assert numbers(take(broker, 1)) == [3] and offered(broker) == []
+    queue.call("topic", "trim", "jobs", "--before-offset", "1", "--yes")
+    assert numbers(take(broker, 1)) == [1]
+
+
+def test_a_scheduled_job_keeps_its_time_when_the_longest_delay_is_lowered(broker, queue):
+    queue.set(ORDERED, DELAYS)
+    add(queue, (0, "ann", now_ms() + HOUR), (1, "bob"))
+    acknowledge(broker, accept=take(broker, 1))
+    queue.set("martlet.share.delay.max.ms=1000")
+    add(queue, (2, "bob"))
+    acknowledge(broker, accept=take(broker, 1))
+    restart(broker)
+    add(queue, (3, "bob"))
+    acknowledge(broker, accept=take(broker, 1))
+    assert (state(queue)["scheduled"], state(queue)["dead"]) == (1, 0)
+
+
+def test_many_keys_with_a_reminder_keep_their_order_and_hold_up_no_other(broker, queue):
+    queue.set(ORDERED, DELAYS)
+    late = now_ms() + HOUR
+    add(queue, *[(job, f"key-{job}", late) for job in range(12_000)], (12_000, "another"))
+    acknowledge(broker, accept=take(broker, 1))
+    restart(broker)
+    add(queue, (12_001, "key-11000"), (12_002, "another"))
+    jobs = take(broker, 1)
+    assert numbers(jobs) == [12_002] and offered(broker) == []
+    assert state(queue)["scheduled"] == 12_001
+    queue.call("topic", "trim", "jobs", "--before-offset", "11500", "--yes")
+    assert numbers(take(broker, 1)) == [12_001]
+    wait_until(lambda: (state(queue)["deleted"], state(queue)["scheduled"]) == (11_500, 500))
+
+
+def test_the_start_offset_is_that_of_the_oldest_scheduled_job(broker, queue):
+    queue.set(DELAYS)
+    add(queue, *[(job, None, now_ms() + 1_000) for job in range(5)], (5, None, now_ms() + HOUR))
+    acknowledge(broker, accept=take(broker, 5))
+    wait_until(lambda: queue.describe()["partitions"][0]["committed"] == 5)
 
 
 def test_a_redelivery_does_not_hasten_a_deferred_job(broker, queue):
@@ -368,6 +443,35 @@ def test_aborted_and_compacted_jobs_free_their_keys(broker, queue):
     compact_away(queue, 2)
     acknowledge(broker, accept=held)
     assert numbers(job for job in take(broker, 2) if job["key"] == "ann") == [3]
+
+
+def test_a_scheduled_job_that_compaction_has_replaced_frees_its_key(broker, queue):
+    queue.set(ORDERED, DELAYS)
+    add(queue, (0, "ann", now_ms() + HOUR), (1, "ann"), (2, "bob"))
+    acknowledge(broker, accept=take(broker, 1))
+    compact_away(queue, 0)
+    wait_until(lambda: 1 in numbers(offered(broker)))
+
+
+def test_a_retry_that_compaction_has_removed_from_a_large_batch_is_skipped(broker, queue):
+    """The batch is too large for the shard to decompress."""
+    queue.set("share.delivery.count.limit=2", "share.record.lock.duration.ms=60000")
+    large = {"compression.type": "zstd", "batch.size": 4 << 20, "message.max.bytes": 4 << 20, "linger.ms": 1000}
+    padding = [{"value": "0" * 60_000 + "7", "key": f"key-{number}"} for number in range(20)]
+    http_api.send(
+        http_api.producer(broker, **large), "jobs", [*padding[:9], {"value": "1", "key": "ann"}, *padding[9:]]
+    )
+    jobs = take(broker, 21)
+    removed = jobs.pop(9)
+    acknowledge(broker, accept=jobs)
+    add(queue, (2, "ann"))
+    compact_away(queue, 1)
+    acknowledge(broker, release=[removed])
+    with queues.consumer(broker.address) as worker:
+        while (2, 1) not in queues.work(worker, 1):
+            pass
+        assert queue.describe()["partitions"][0]["committed"] > 9
+    assert state(queue)["dead"] == 0
 
 
 def test_a_python_worker_is_not_given_a_job_that_compaction_has_removed_from_its_batch(broker, queue):
@@ -634,11 +738,27 @@ def test_a_redrive_does_not_repeat_a_job_whose_key_goes_on_meanwhile(broker, que
 def test_beyond_the_limit_of_keys_the_partition_waits_and_doctor_says_why(broker, queue):
     queue.set(ORDERED, DELAYS)
     late = now_ms() + HOUR
-    add(queue, *[(job, f"key-{job}", late) for job in range(10_000)], (10_000, "another"))
+    # A job for now waits behind each scheduled one.
+    for job in range(0, 20_000, 2):
+        queue.producer.produce("jobs", str(job), f"key-{job}", headers=[(DELIVER_AT, str(late))])
+        queue.producer.produce("jobs", str(job + 1), f"key-{job}")
+    add(queue, (20_000, "another"))
     wait_until(lambda: offered(broker) == [] and queues.state_if_any(queue).get("deliveryProblem"))
     assert "10000 keys wait" in findings(run(broker, "doctor").stdout)["queue.waiting"]
-    queue.call("topic", "trim", "jobs", "--before-offset", "1", "--yes")
-    assert numbers(take(broker, 1)) == [10_000]
+    queue.call("topic", "trim", "jobs", "--before-offset", "2", "--yes")
+    assert numbers(take(broker, 1)) == [20_000]
+
+
+@nightly
+def test_jobs_that_are_deleted_behind_a_dead_one_are_reported_without_a_worker(broker, queue):
+    queue.set(ORDERED, BLOCKING)
+    add(queue, *[(number, "ann") for number in range(5)], (5, "bob"))
+    ann, bob = take(broker, 2)
+    acknowledge(broker, reject=[ann], accept=[bob])
+    wait_until(lambda: state(queue)["dead"] == 1)
+    restart(broker)
+    queue.call("topic", "trim", "jobs", "--before-offset", "5", "--yes")
+    wait_until(lambda: state(queue)["deleted"] == 4, seconds=120)
 
 
 @nightly

@@ -2,14 +2,15 @@ import MartletBugInjection
 import MartletBytes
 import MartletClocks
 import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletModelSupport
 import MartletRecords
 import MartletShareDelivery
 
 /// The order by key and the delays of one `InFlightRecords`, without a broker.
 ///
-/// Scans end late, the leader crashes, the clock jumps, the settings change, and the log deletes records. After each life
-/// all times pass, and the group has to finish every job.
+/// Scans end late, the leader crashes, the clock jumps, the settings change, finished jobs are redelivered, and the log deletes or
+/// compacts records. After each life all times pass, and the group has to finish every job.
 package struct DeferralModelRun: ModelRun {
     package static let lives = 3
 
@@ -19,6 +20,8 @@ package struct DeferralModelRun: ModelRun {
         var finished: Set<Int64> = []
         /// The unfinished offsets that have been in the group's ranges.
         var admitted: Set<Int64> = []
+        /// The offsets that have ever been redelivered.
+        var redelivered: Set<Int64> = []
     }
 
     package private(set) var trace: [String] = []
@@ -26,6 +29,7 @@ package struct DeferralModelRun: ModelRun {
     private let smallThresholds: Set<Threshold>
     private let changesSettings: Bool
     private let deletesRecords: Bool
+    private let compactsRecords: Bool
     private let keyCount: UInt8
     private var log = JobLog()
     private var rules = ShareRules()
@@ -34,6 +38,8 @@ package struct DeferralModelRun: ModelRun {
     private var stored = (value: SharePartitionValue(), progress: Progress())
     /// The scans that have been read, and have not reached `records` yet.
     private var scans: [LogScan.Purpose: LogScan] = [:]
+    /// Until when the worker believes that it has each record. A crash does not change that.
+    private var locks: [Int64: MonotonicTime] = [:]
     private var now = MonotonicTime.zero
     private var wall = WallTime(timestamp: 1_000_000)
 
@@ -42,7 +48,10 @@ package struct DeferralModelRun: ModelRun {
         smallThresholds = seed.isMultiple(of: 4) ? [] : [.shareDeferral]
         changesSettings = generator.chance(0.5)
         deletesRecords = generator.chance(0.3)
-        keyCount = .random(in: 1...12, using: &generator)
+        compactsRecords = deletesRecords ? false : generator.chance(0.3)
+        keyCount = .random(in: 1...(generator.chance(0.5) ? 5 : 24), using: &generator)
+        rules.deferral.logDeletesRecords = !compactsRecords
+        rules.lockDuration = 3_000
         rules.deliveryLimit = 3
         rules.retryBackoff = 100
         rules.maximumLocks = generator.chance(0.5) ? 5 : 10_000
@@ -62,18 +71,23 @@ package struct DeferralModelRun: ModelRun {
     private mutating func takeRandomStep() throws {
         switch Int.random(in: 0..<100, using: &generator) {
         case 0..<12: produce()
-        case 12..<45: try scan(for: any(LogScan.Purpose.allCases))
+        case 12..<42: try scan(for: any(LogScan.Purpose.allCases))
+        case 42..<43: try redeliver()
+        case 43..<44: records.release(heldBy: "worker", mayStillWork: true, now: now, rules: rules)
+        case 44..<45: records.refreshStartOffset()
         case 45..<57: try fetch()
         case 57..<72: try acknowledgeSome()
         case 72..<77: writeDeadLetters()
         case 77..<79: try resolveBlockingRecords()
         case 79..<89: pass(.random(in: 0...400, using: &generator))
-        case 89..<90: wall.timestamp += .random(in: -5_000...5_000, using: &generator)
+        case 89..<90: setClock(by: .random(in: -5_000...5_000, using: &generator))
         case 90..<95: store()
         case 95..<96: try crash()
         case 96..<97: if changesSettings { chooseSettings() }
-        case 97..<98: if deletesRecords { log.start = min(log.start + .random(in: 0...30, using: &generator), log.end) }
-        default: try checkNothingIsHeldUp()
+        case 97..<98: removeRecords()
+        default:
+            try checkNothingIsHeldUp()
+            try checkReports()
         }
     }
 
@@ -102,8 +116,44 @@ package struct DeferralModelRun: ModelRun {
         rules.deferral.blocksKeys = rules.deferral.isOrdered && generator.chance(0.5)
         rules.deferral.delays.fixed = any([0, 0, 700, 3_000])
         rules.deferral.delays.longest = any([0, 8_000, 8_000])
-        for index in log.jobs.indices { log.jobs[index].add(rules.deferral) }
+        for index in log.jobs.indices {
+            // A job keeps the time that it had when the group reached it.
+            if index >= stored.value.nextOffset { log.jobs[index].add(rules.deferral.delays) }
+            log.jobs[index].add(isOrdered: rules.deferral.isOrdered)
+        }
         trace.append("at offset \(log.end): \(rules.deferral)")
+    }
+
+    private mutating func removeRecords() {
+        if deletesRecords { log.start = min(log.start + .random(in: 0...30, using: &generator), log.end) }
+        guard compactsRecords, log.cleanedOffset < log.end else { return }
+        // A scan under way would bring records that are gone. A leader's next compaction or delivery corrects that.
+        scans = [:]
+        log.compact { generator.chance(0.15) }
+    }
+
+    /// A stored lock ends by the clocks of two leaders, so it is only as good as these.
+    private mutating func setClock(by milliseconds: Int64) {
+        wall.timestamp += milliseconds
+        locks = [:]
+    }
+
+    private mutating func redeliver() throws {
+        let accepted = progress.finished.filter { log.has($0) && !log[$0].mayBeRefused }.sorted()
+        guard !accepted.isEmpty else { return }
+        let offset = any(accepted)
+        guard let scan = log.scan(from: offset, batchCount: 1) else { return }
+        guard !records.pendingOffsets(in: scan).contains(offset) else {
+            throw ModelFailure("deferral: the finished \(offset) counts as deferred")
+        }
+        let keys = scan.key(at: offset).map { [offset: $0] } ?? [:]
+        do {
+            try acknowledge(offset, type: DeadRecordAction.redeliver.rawValue, recordKeys: keys)
+        } catch let error as ShareError where error.code == .throttlingQuotaExceeded {
+            return
+        }
+        progress.finished.remove(offset)
+        progress.redelivered.insert(offset)
     }
 
     private mutating func pass(_ milliseconds: Int64) {
@@ -150,6 +200,7 @@ package struct DeferralModelRun: ModelRun {
             for range in records.ranges where range.state == .blocking { finish(range.offsets.lowerBound) }
         }
         records.adopt(rules.deferral)
+        records.noteCompaction(below: log.cleanedOffset)
         var revision: Int
         repeat {
             records.admitRecords(now: now, wall: wall, localStartOffset: 0, rules: rules)
@@ -187,7 +238,19 @@ package struct DeferralModelRun: ModelRun {
             next < log.end
         {
             position = next + 1
-            records.acquire(next..<position, into: &acquisition, now: now, rules: rules)
+            if log.has(next) {
+                records.acquire(next..<position, into: &acquisition, now: now, rules: rules)
+            } else {
+                records.skip(next..<position)
+            }
+        }
+        try advance()
+        // In an ordered group the worker gets its records only after a write. Without one, the response was lost.
+        guard generator.chance(0.5) else { return }
+        store()
+        for offset in acquisition.ranges.flatMap(\.offsets) {
+            try checkKeyIsFree(for: offset)
+            locks[offset] = now + .milliseconds(rules.lockDuration)
         }
     }
 
@@ -199,10 +262,11 @@ package struct DeferralModelRun: ModelRun {
         }
     }
 
-    private mutating func acknowledge(_ offset: Int64, type: Int8) throws {
+    private mutating func acknowledge(_ offset: Int64, type: Int8, recordKeys: [Int64: KeyHash] = [:]) throws {
         let batch = AcknowledgementRun.Batch(first: offset, last: offset, types: [type])
         let runs = try AcknowledgementRun.runs(of: [batch], mayRenew: false, isSessionless: true)
-        try records.acknowledge(runs, by: "worker", now: now, rules: rules)
+        try records.acknowledge(runs, by: "worker", recordKeys: recordKeys, now: now, rules: rules)
+        locks[offset] = nil
     }
 
     // MARK: Checks
@@ -210,6 +274,11 @@ package struct DeferralModelRun: ModelRun {
     private mutating func checkAdmission(of offset: Int64, isRefused: Bool) throws {
         let job = log[offset]
         guard !progress.finished.contains(offset) else { throw ModelFailure("deferral: \(offset) comes again") }
+        progress.admitted.insert(offset)
+        if job.isAlwaysOrdered, let other = admittedJobs(besides: offset).first(where: { log[$0].isAlwaysOrdered }) {
+            throw ModelFailure("deferral: \(offset) and \(other) of one key are admitted together")
+        }
+        guard !progress.redelivered.contains(offset) else { return }
         guard isRefused ? job.mayBeRefused : !job.mustBeRefused else {
             throw ModelFailure("deferral: \(offset) with the header \(job.header) is refused: \(isRefused)")
         }
@@ -219,7 +288,20 @@ package struct DeferralModelRun: ModelRun {
         if job.isAlwaysOrdered, let earlier = unfinishedJobs(before: offset).first(where: { log[$0].isAlwaysOrdered }) {
             throw ModelFailure("deferral: \(offset) overtakes \(earlier) of its key")
         }
-        progress.admitted.insert(offset)
+    }
+
+    private func checkKeyIsFree(for offset: Int64) throws {
+        guard log[offset].isAlwaysOrdered, let key = log[offset].key else { return }
+        for (locked, end) in locks where end > now && log[locked].key == key && log[locked].isAlwaysOrdered {
+            // A record that the log has lost cannot be delivered again, so its key does not wait for it.
+            if log.has(locked) { throw ModelFailure("deferral: \(offset) is delivered while \(locked) is locked") }
+        }
+    }
+
+    /// The other jobs with the same key in the group's ranges.
+    private func admittedJobs(besides offset: Int64) -> [Int64] {
+        guard let key = log[offset].key else { return [] }
+        return records.ranges.flatMap(\.offsets).filter { $0 != offset && log[$0].key == key }
     }
 
     /// The jobs with the same key that are in the log or in the group's ranges, and are not finished.
@@ -227,7 +309,7 @@ package struct DeferralModelRun: ModelRun {
         guard let key = log[offset].key else { return [] }
         return (0..<offset).filter { earlier in
             guard log[earlier].key == key, !progress.finished.contains(earlier) else { return false }
-            return earlier >= log.start || records.ranges.contains { $0.offsets.contains(earlier) }
+            return log.has(earlier) || records.ranges.contains { $0.offsets.contains(earlier) }
         }
     }
 
@@ -235,14 +317,34 @@ package struct DeferralModelRun: ModelRun {
     private mutating func checkNothingIsHeldUp() throws {
         try scanToEnd()
         guard rules.deferral.needsScan, rules.maximumLocks > log.end else { return }
-        let isAtKeyLimit = !smallThresholds.isEmpty && keyCount > 6
-        for offset in log.start..<(isAtKeyLimit ? max(records.nextOffset, log.start) : log.end) {
+        let mayBeAtKeyLimit = !smallThresholds.isEmpty && keyCount > 5
+        for offset in (0..<(mayBeAtKeyLimit ? records.nextOffset : log.end)).filter(log.has) {
             guard !progress.finished.contains(offset), !progress.admitted.contains(offset) else { continue }
             let job = log[offset]
-            let waitsForKey = job.isEverOrdered && !unfinishedJobs(before: offset).isEmpty
+            if mayBeAtKeyLimit, job.key != nil { continue }
+            let hasOtherJobs = !unfinishedJobs(before: offset).isEmpty || !admittedJobs(besides: offset).isEmpty
+            let waitsForKey = job.isEverOrdered && hasOtherJobs
             guard waitsForKey || job.dueTimes.upperBound > wall.timestamp else {
                 throw ModelFailure("deferral: \(offset) is due, and is held up")
             }
+        }
+    }
+
+    /// Compares the stored start offset and counts, from which all reports are made, with the jobs that are unfinished.
+    private mutating func checkReports() throws {
+        // Removed records leave the counts only when a scan gets to them.
+        guard !deletesRecords, !compactsRecords else { return }
+        records.refreshStartOffset()
+        try scanToEnd()
+        var value = SharePartitionValue()
+        records.store(in: &value, now: now, wall: wall)
+        let unfinished = (0..<records.nextOffset).filter { !progress.finished.contains($0) }
+        guard value.startOffset == unfinished.first ?? records.nextOffset else {
+            throw ModelFailure("deferral: the start offset is \(value.startOffset), and unfinished are \(unfinished)")
+        }
+        let reported = value.unfinishedCount + value.scheduledCount + value.blockingCount
+        guard reported == unfinished.count else {
+            throw ModelFailure("deferral: \(unfinished.count) jobs are unfinished, and \(reported) reported")
         }
     }
 
@@ -275,8 +377,8 @@ package struct DeferralModelRun: ModelRun {
             throw ModelFailure("deferral: the group stays at \(records.startOffset) of \(log.end)")
         }
         let unfinished = (0..<log.end).filter { !progress.finished.contains($0) }
-        if let lost = unfinished.first(where: { $0 >= log.start }) { throw ModelFailure("deferral: \(lost) is lost") }
-        guard records.deletedCount == unfinished.count else {
+        if let lost = unfinished.first(where: log.has) { throw ModelFailure("deferral: \(lost) is lost") }
+        guard compactsRecords || records.deletedCount == unfinished.count else {
             throw ModelFailure("deferral: \(unfinished.count) jobs were deleted, and \(records.deletedCount) reported")
         }
     }

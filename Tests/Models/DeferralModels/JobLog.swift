@@ -15,13 +15,12 @@ struct JobLog {
         let key: UInt8?
         let timestamp: Int64
         let header: Header
-        /// The times that the job has under all the settings since it was written. Which one counts depends on when the
-        /// group has reached it.
+        /// The times that the job has under all the settings with which the group may have reached it.
         var dueTimes: ClosedRange<Int64> = 0...0
         /// Whether some of those settings refuse its header, and whether all do.
         var mayBeRefused = false
         var mustBeRefused = true
-        /// Whether all of those settings have an order, and whether some do.
+        /// Whether all settings since it was written have an order, and whether some do.
         var isAlwaysOrdered = true
         var isEverOrdered = false
 
@@ -31,16 +30,20 @@ struct JobLog {
             self.header = header
             let due = dueTime(under: rules.delays) ?? 0
             dueTimes = due...due
-            add(rules)
+            add(rules.delays)
+            add(isOrdered: rules.isOrdered)
         }
 
-        mutating func add(_ rules: DeferralRules) {
-            let due = dueTime(under: rules.delays)
+        mutating func add(_ delays: DelayRules) {
+            let due = dueTime(under: delays)
             dueTimes = min(dueTimes.lowerBound, due ?? 0)...max(dueTimes.upperBound, due ?? 0)
             mayBeRefused = mayBeRefused || due == nil
             mustBeRefused = mustBeRefused && due == nil
-            isAlwaysOrdered = isAlwaysOrdered && rules.isOrdered
-            isEverOrdered = isEverOrdered || rules.isOrdered
+        }
+
+        mutating func add(isOrdered: Bool) {
+            isAlwaysOrdered = isAlwaysOrdered && isOrdered
+            isEverOrdered = isEverOrdered || isOrdered
         }
 
         /// Returns nil if the job is refused.
@@ -66,11 +69,24 @@ struct JobLog {
     /// By offset, with the deleted ones.
     var jobs: [Job] = []
     var start: Int64 = 0
-    private var batches: [(end: Int64, bytes: [UInt8])] = []
+    private(set) var cleanedOffset: Int64 = 0
+    private var compacted: Set<Int64> = []
+    private var batches: [(offsets: Range<Int64>, bytes: [UInt8])] = []
 
     var end: Int64 { Int64(jobs.count) }
 
     subscript(offset: Int64) -> Job { jobs[Int(offset)] }
+
+    /// Whether the record is neither deleted nor compacted away.
+    func has(_ offset: Int64) -> Bool { offset >= start && !compacted.contains(offset) }
+
+    /// Removes whole batches, but never the last one.
+    mutating func compact(removing shouldRemove: () -> Bool) {
+        for index in batches.indices.dropLast().reversed() where shouldRemove() {
+            compacted.formUnion(batches.remove(at: index).offsets)
+        }
+        cleanedOffset = end
+    }
 
     mutating func append(_ batch: [Job], compression: Compression) {
         var options = BatchBuilder.Options()
@@ -82,14 +98,14 @@ struct JobLog {
         var bytes = builder.finish(scratch: CodecScratch()).all.bytes
         // A batch begins with its base offset, which its checksum does not cover.
         withUnsafeBytes(of: end.bigEndian) { bytes.replaceSubrange(0..<8, with: $0) }
+        batches.append((end..<end + Int64(batch.count), bytes))
         jobs += batch
-        batches.append((end, bytes))
     }
 
     /// Scans some batches, as a leader does.
     func scan(from offset: Int64, batchCount: Int) -> LogScan? {
         guard offset >= start else { return LogScan(ofEmpty: offset..<start) }
-        let bytes = batches.drop { $0.end <= offset }.prefix(batchCount).flatMap(\.bytes)
+        let bytes = batches.drop { $0.offsets.upperBound <= offset }.prefix(batchCount).flatMap(\.bytes)
         return bytes.withUnsafeBytes { LogScan(of: offset..<end, in: $0, skipping: AbortedTransactionFilter([])) }
     }
 }

@@ -20,6 +20,7 @@
 /// | | That a recovery in a running cluster skips damage, in a flag of its pointer. |
 /// | 3 | The demotion of a broker (`DemotionRecord`). |
 /// | | The topic's id in each line of a log directory's checkpoints. |
+/// | 4 | In the state of a share partition: the earlier delays, the redeliveries and the scheduled keys of an ordered group. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -28,8 +29,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     case one = 1
     case two = 2
     case three = 3
+    case four = 4
 
-    public static let newest = FormatLevel.three
+    public static let newest = FormatLevel.four
 
     /// The name and the levels of the feature, for registrations, ApiVersions and UpdateFeatures.
     public static let feature = SupportedFeature(name: "martlet.format.version", minimum: 0, maximum: newest.rawValue)
@@ -63,6 +65,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether the state of a share partition may have a pause of more than `Int32.max` milliseconds.
     public var hasLongSharePauses: Bool { self >= .one }
+
+    /// Whether the state of a share partition has the earlier delays, the redeliveries and the scheduled keys of an ordered group.
+    public var hasShareKeyDetails: Bool { self >= .four }
 
     /// Whether the cursors and event ids of the HTTP API begin with a version.
     public var hasVersionedCursors: Bool { self >= .one }

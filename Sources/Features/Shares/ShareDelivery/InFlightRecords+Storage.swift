@@ -8,6 +8,8 @@ extension InFlightRecords {
     /// read it, where it would otherwise take all deferred records for finished. As a varint it is -1, which no range
     /// begins with.
     private static let deferralMarker: UInt8 = 1
+    /// The same, where the details of the keys follow the schedule. As a varint it is -2.
+    private static let detailedDeferralMarker: UInt8 = 3
     /// So many ranges are stored with their workers' reasons, which bounds the state while dead letters cannot be written.
     private static let maximumStoredFailures = 100
 
@@ -16,17 +18,19 @@ extension InFlightRecords {
     /// - Throws: if the ranges are malformed.
     public init(_ value: SharePartitionValue, now: MonotonicTime, wall: WallTime) throws(DecodeError) {
         guard value.nextOffset >= 0 else { throw .invalidLength }
-        nextOffset = value.nextOffset
+        self.init(startingAt: value.nextOffset)
         deadCount = value.deadCount
         rewoundCount = value.rewoundCount
         deletedCount = value.deletedCount
         let elapsed = wall.ageMs(of: value.writeTimestamp)
         try value.ranges.withUnsafeBufferPointer { bytes throws(DecodeError) in
             var cursor = ByteCursor(UnsafeRawBufferPointer(bytes))
-            if bytes.first == Self.deferralMarker {
+            let hasDetails = bytes.first == Self.detailedDeferralMarker
+            if hasDetails || bytes.first == Self.deferralMarker {
                 try cursor.skip(1)
                 keys = try KeyQueues(from: &cursor, below: nextOffset)
                 schedule = try Schedule(from: &cursor, below: nextOffset)
+                if hasDetails { try keys.readDetails(from: &cursor, below: nextOffset) }
             }
             while cursor.remaining > 0 {
                 let previousEnd = ranges.last?.offsets.upperBound ?? 0
@@ -45,15 +49,16 @@ extension InFlightRecords {
     public func store(in value: inout SharePartitionValue, now: MonotonicTime, wall: WallTime) {
         var writer = ByteWriter()
         if hasDeferredRecords {
-            writer.write(Self.deferralMarker)
+            let hasDetails = deferralRules.storesKeyDetails
+            writer.write(hasDetails ? Self.detailedDeferralMarker : Self.deferralMarker)
             keys.write(to: &writer, below: nextOffset)
             schedule.write(to: &writer)
+            if hasDetails { keys.writeDetails(to: &writer) }
         }
         let longestPauseMs = deferralRules.storesLongPauses ? Int64.max : Int64(Int32.max)
         var previousEnd: Int64 = 0
         value.failures = []
-        for range in ranges {
-            if range.isAcquired, PlantedBug.acquiredRecordsNotStored.isOn { continue }
+        for range in storedRanges(now: now) {
             if range.isArchiving, PlantedBug.archivingRecordsNotStored.isOn { continue }
             range.write(to: &writer, after: previousEnd, now: now, longestPauseMs: longestPauseMs)
             previousEnd = range.offsets.upperBound
@@ -78,6 +83,28 @@ extension InFlightRecords {
         value.scheduledCount = deferred.scheduledCount
         let firstLagging = ranges.first { !$0.isBlocking }?.offsets.lowerBound ?? nextOffset
         value.lagStartOffset = hasDeferredRecords ? firstLagging : -1
+    }
+
+    /// The ranges as the next leader finds them. An acquired record is available to it, and its present delivery does not count. One
+    /// that has the turn in its key pauses until its lock ends, since its worker may still be working.
+    private func storedRanges(now: MonotonicTime) -> [InFlightRange] {
+        var stored: [InFlightRange] = []
+        stored.reserveCapacity(ranges.count)
+        for range in ranges {
+            guard case .acquired(_, let lockEnd) = range.state else {
+                stored.append(range)
+                continue
+            }
+            if PlantedBug.acquiredRecordsNotStored.isOn { continue }
+            for part in parts(of: range) {
+                let state = InFlightRange.State.available(from: part.locksKeys ? lockEnd : now)
+                stored.append(
+                    InFlightRange(
+                        offsets: part.offsets, deliveries: range.endedDeliveries, state: state,
+                        firstPortion: range.firstPortion))
+            }
+        }
+        return stored
     }
 }
 
@@ -106,19 +133,18 @@ extension InFlightRange {
         }
     }
 
-    /// Locks are not stored: an acquired record is available after a restart, and its present delivery does not count.
     fileprivate func write(
         to writer: inout ByteWriter, after previousEnd: Int64, now: MonotonicTime, longestPauseMs: Int64
     ) {
         let stateCode: Int64 =
             switch state {
             case .available(let from): min(max((from - now).millisecondsRoundedUp, 0), longestPauseMs)
-            case .acquired: 0
+            case .acquired: preconditionFailure("a lock is stored as a pause")
             case .archiving(let reason): reason.rawValue
             case .blocking: Self.blockingCode
             }
         writer.write(offsets, after: previousEnd)
-        writer.writeVarlong(Int64(endedDeliveries))
+        writer.writeVarlong(Int64(deliveries))
         writer.writeVarlong(firstPortion)
         writer.writeVarlong(stateCode)
     }

@@ -55,7 +55,7 @@ public struct InFlightRange: Equatable, Sendable {
 }
 
 /// The delivery state of one partition for one share group.
-public struct InFlightRecords: Equatable, Sendable {
+public struct InFlightRecords {
     /// With so many ranges no further record gets its first delivery.
     public static var maximumRanges: Int { Threshold.shareRanges.isSmall ? 16 : 10_000 }
 
@@ -68,11 +68,11 @@ public struct InFlightRecords: Equatable, Sendable {
     public internal(set) var rewoundCount: Int64 = 0
     /// How many offsets the log has ever deleted before the group had finished them.
     public internal(set) var deletedCount: Int64 = 0
-    /// Rises with each change that has to be stored. An acquisition is none: a restart forgets it.
+    /// Rises with each change that has to be stored. An acquisition is none: see `SharePartition.confirm`.
     public internal(set) var revision = 0
 
     // The deferred records: see `InFlightRecords+Deferral.swift`.
-    var keys = KeyQueues()
+    var keys: KeyQueues
     var schedule = Schedule()
     /// The part of the last scan for new records that lies behind `nextOffset`.
     var unreached: LogScan?
@@ -80,8 +80,13 @@ public struct InFlightRecords: Equatable, Sendable {
     var adoptedRules: DeferralRules?
     /// As of the last `skipDeleted`.
     private(set) var knownLogStartOffset: Int64 = 0
+    /// As of the last `noteCompaction`.
+    var knownCleanedOffset: Int64 = 0
 
-    public init(startingAt offset: Int64) { nextOffset = offset }
+    public init(startingAt offset: Int64) {
+        nextOffset = offset
+        keys = KeyQueues(startingAt: offset)
+    }
 
     var deferralRules: DeferralRules { adoptedRules ?? DeferralRules() }
     var hasRoomForRange: Bool { ranges.count < Self.maximumRanges }
@@ -145,12 +150,15 @@ public struct InFlightRecords: Equatable, Sendable {
     /// As in Kafka, those below the first unfinished record succeed without an effect. A renewal there fails, and so
     /// does any acknowledgement in an ordered group, so that a slow worker learns that another has done its job.
     ///
+    /// - Parameter recordKeys: the keys of the records that are to be redelivered, by their offsets.
     /// - Throws: INVALID_REQUEST for a record that was never delivered; INVALID_RECORD_STATE for one that the member
     ///   does not hold, or that has to block a key and does not; THROTTLING_QUOTA_EXCEEDED for a redelivery that has
     ///   to be repeated later.
     public mutating func acknowledge(
-        _ runs: [AcknowledgementRun], by member: Name, now: MonotonicTime, rules: ShareRules
+        _ runs: [AcknowledgementRun], by member: Name, recordKeys: [Int64: KeyHash] = [:], now: MonotonicTime,
+        rules: ShareRules
     ) throws(ShareError) {
+        try checkRoomForRedeliveries(in: recordKeys.values)
         for run in runs {
             switch run.action {
             case .resolve(.redeliver): try checkRedelivery(of: run.offsets)
@@ -172,8 +180,11 @@ public struct InFlightRecords: Equatable, Sendable {
                 keepFailureReason(of: run)
             case .renew:
                 update(run.offsets) { _ in .acquired(by: member, until: now + .milliseconds(rules.lockDuration)) }
+                if run.offsets.contains(where: keys.isCurrent) { revision += 1 }
             case .resolve(.redeliver), .resolve(.unblock):
-                for offset in run.offsets.clamped(to: 0..<nextOffset) { redeliver(offset, now: now) }
+                for offset in run.offsets.clamped(to: 0..<nextOffset) {
+                    redeliver(offset, key: recordKeys[offset], now: now)
+                }
             }
         }
     }
@@ -210,10 +221,30 @@ public struct InFlightRecords: Equatable, Sendable {
     }
 
     /// Ends the locks of a member whose session has ended.
-    public mutating func release(heldBy member: Name, now: MonotonicTime, rules: ShareRules) {
+    ///
+    /// - Parameter mayStillWork: true unless the member has closed its session itself. It then keeps the locks of keys, because it
+    ///   does not know that the session has ended, and another worker would run the same key beside it.
+    public mutating func release(heldBy member: Name, mayStillWork: Bool, now: MonotonicTime, rules: ShareRules) {
         for range in ranges where range.holder == member {
-            update(range.offsets) { Self.released($0, now: now, rules: rules) }
+            for part in parts(of: range) where !(part.locksKeys && mayStillWork) {
+                update(part.offsets) { Self.released($0, now: now, rules: rules) }
+            }
         }
+    }
+
+    /// Divides an acquired range into runs of records that have the turn in their keys, and runs of others.
+    func parts(of range: InFlightRange) -> [(offsets: Range<Int64>, locksKeys: Bool)] {
+        guard keys.hasCurrentRecords else { return [(range.offsets, false)] }
+        var parts: [(offsets: Range<Int64>, locksKeys: Bool)] = []
+        for offset in range.offsets {
+            let locksKey = keys.isCurrent(offset)
+            if let last = parts.last, last.locksKeys == locksKey {
+                parts[parts.count - 1].offsets = last.offsets.lowerBound..<offset + 1
+            } else {
+                parts.append((offset..<offset + 1, locksKey))
+            }
+        }
+        return parts
     }
 
     /// Releases the records whose locks have expired, and returns how many these are.
@@ -264,13 +295,18 @@ public struct InFlightRecords: Equatable, Sendable {
         }
     }
 
-    /// Makes a dead or finished record available as if it were new. Any other record is on its way already.
+    /// Makes a dead or finished record available as if it were new, once its key has no other at a worker. Any other record is on its way already.
     ///
     /// A deferred record looks like a finished one here. The caller has left those out, by `pendingOffsets(in:)`.
-    private mutating func redeliver(_ offset: Int64, now: MonotonicTime) {
+    private mutating func redeliver(_ offset: Int64, key: KeyHash?, now: MonotonicTime) {
         let offsets = offset..<offset + 1
         guard let range = ranges[indices(of: offsets)].first else {
-            admit(offset, as: .available(from: now))
+            if let key, keys.ordersRedeliveries {
+                keys.redeliver(offset, in: key)
+                revision += 1
+            } else {
+                admit(offset, as: .available(from: now))
+            }
             return
         }
         guard range.isBlocking else { return }
@@ -295,7 +331,7 @@ public struct InFlightRecords: Equatable, Sendable {
     public mutating func skipDeleted(below logStartOffset: Int64) {
         if logStartOffset > knownLogStartOffset {
             knownLogStartOffset = logStartOffset
-            keys.dropCaches(below: logStartOffset)
+            keys.logStartMoved(to: logStartOffset)
             schedule.recount(below: logStartOffset)
         }
         guard firstInFlightOffset < logStartOffset else { return }
@@ -318,6 +354,13 @@ public struct InFlightRecords: Equatable, Sendable {
         }
         guard hasRoomForRange || count(in: offsets, where: { _ in true }) == offsets.length else {
             throw ShareError(.throttlingQuotaExceeded, message: "Too many records of the partition wait for workers.")
+        }
+    }
+
+    private func checkRoomForRedeliveries(in redelivered: some Collection<KeyHash>) throws(ShareError) {
+        guard keys.ordersRedeliveries, !redelivered.isEmpty else { return }
+        guard keys.redeliveryCount < Self.maximumRanges, redelivered.allSatisfy(keys.hasRoom) else {
+            throw ShareError(.throttlingQuotaExceeded, message: "Too many keys of the partition wait for workers.")
         }
     }
 
@@ -398,7 +441,7 @@ public struct InFlightRecords: Equatable, Sendable {
             if let after = whole.clamped(to: offsets.upperBound..<Int64.max) { replacement.append(after) }
             ranges.replaceSubrange(index...index, with: replacement)
 
-            // Locks are not stored, so taking or renewing one needs no write.
+            // Taking a lock needs no write of its own.
             if case .acquired = state { continue }
             revision += 1
         }

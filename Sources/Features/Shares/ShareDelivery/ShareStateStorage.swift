@@ -29,8 +29,8 @@ import MartletKafkaProtocol
 /// * `unclaimed`, `findingStartOffset`: nothing was delivered here, so nothing is lost.
 /// * `claiming`, `claimBackoff`: the same. A claim that was committed has fixed a new group's start offset. Without
 ///   one, the next leader chooses it again.
-/// * `claimed` and `idle`, with no write in flight: only the locks are lost, since they are never stored. Their records
-///   are delivered again, and the interrupted delivery does not count.
+/// * `claimed` and `idle`, with no write in flight: only the locks are lost. Their records are delivered again, and the
+///   interrupted delivery does not count. In an ordered group, a record with a key first waits until its lock would have ended.
 /// * `waitingForTickEnd`, `backingOff`, `throttled`, or with writes in flight: unsent changes are lost too, and each
 ///   write in flight is committed whole or not at all. No member has been told that these acknowledgements succeeded,
 ///   and no dead letter was written for them.

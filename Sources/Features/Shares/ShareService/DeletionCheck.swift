@@ -43,7 +43,8 @@ struct DeletionCheck {
     ) {
         guard environment.topics[key.topicID] != nil else { return }
         // A dead record that blocks its key stays in the state after its deletion, and keeps the start offset low.
-        let firstUnfinished = state.blockingCount > 0 ? state.nextOffset : state.startOffset
+        let hasOtherRecords = state.unfinishedCount > 0 || state.scheduledCount > 0
+        let firstUnfinished = hasOtherRecords ? state.startOffset : state.nextOffset
         environment.router.send(.describe, group: group, partition: key) { [router = environment.router] leader in
             guard leader.errorCode == .none, firstUnfinished < leader.logStartOffset else { return }
             router.send(.resume, group: group, partition: key) { _ in }

@@ -1,3 +1,4 @@
+import MartletBytes
 import MartletConfiguration
 import MartletKafkaMessages
 
@@ -11,6 +12,8 @@ public struct DeferralRules: Equatable, Sendable {
     public var logDeletesRecords = true
     /// False while the cluster's format level allows no stored pause of more than `Int32.max` milliseconds.
     public var storesLongPauses = true
+    /// False while the cluster's format level does not allow storing what `KeyQueues.writeDetails` writes.
+    public var storesKeyDetails = true
     /// It decides which records a scan finds, so a change has the keys look for theirs again.
     var readsCommitted = false
 
@@ -73,6 +76,20 @@ public struct DelayRules: Equatable, Sendable {
         }
         guard due - timestamp < retention else { return .never(.beyondRetention) }
         return .at(due)
+    }
+}
+
+extension DelayRules {
+    init(from cursor: inout ByteCursor) throws(DecodeError) {
+        fixed = try cursor.varlong(atLeast: 0, atMost: ScannedRecord.latestTimestamp)
+        longest = try cursor.varlong(atLeast: 0, atMost: ScannedRecord.latestTimestamp)
+        retention = try cursor.varlong()
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.writeVarlong(fixed)
+        writer.writeVarlong(longest)
+        writer.writeVarlong(retention)
     }
 }
 

@@ -9,7 +9,7 @@ extension InFlightRecords {
         guard rules != adoptedRules else { return }
         adoptedRules = rules
         schedule.adopt(spanRules)
-        keys.adopt(isOrdered: rules.isOrdered, at: nextOffset)
+        keys.adopt(rules, at: nextOffset)
         if !rules.needsScan { unreached = nil }
         if !rules.blocksKeys { update(0..<nextOffset) { $0.isBlocking ? nil : $0.state } }
     }
@@ -43,7 +43,22 @@ extension InFlightRecords {
             return keys.nextScanOffset(in: readable)
         case .scheduledRecords:
             return schedule.nextScanOffset(in: readable, wall: wall)
+        case .firstScheduledRecord:
+            return schedule.startScanOffset.flatMap { readable.contains($0) ? $0 : nil }
+        case .scheduledKeys:
+            return keys.scheduled.unscanned.flatMap { readable.contains($0.lowerBound) ? $0.lowerBound : nil }
         }
+    }
+
+    /// Asks for the scans that make `startOffset` exact. Each record that falls due may raise it, so this is for a timer.
+    public mutating func refreshStartOffset() { schedule.findStart() }
+
+    /// Has deferred records looked for again, if compaction has gone further. A removed one would hold up its key until its time.
+    public mutating func noteCompaction(below cleanedOffset: Int64) {
+        guard cleanedOffset != knownCleanedOffset else { return }
+        knownCleanedOffset = cleanedOffset
+        keys.logCompacted(below: cleanedOffset)
+        schedule.recount(below: cleanedOffset)
     }
 
     /// Takes a scan that begins at an offset from `nextScanOffset`. The state may have changed since.
@@ -57,9 +72,15 @@ extension InFlightRecords {
             precondition(scan.offsets.lowerBound <= nextOffset, "no record is passed over unseen")
             if deferralRules.needsScan { unreached = scan }
         case .waitingRecords:
-            missing = keys.apply(scan, delays: deferralRules.delays)
+            missing = keys.apply(scan)
         case .scheduledRecords:
             missing = schedule.apply(scan)
+        case .firstScheduledRecord:
+            let previousStart = schedule.startOffset
+            schedule.moveStart(by: scan)
+            if schedule.startOffset != previousStart { revision += 1 }
+        case .scheduledKeys:
+            missing = keys.restoreScheduledKeys(from: scan)
         }
         guard missing > 0 else { return }
         if deferralRules.logDeletesRecords { deletedCount &+= missing }
@@ -94,9 +115,11 @@ extension InFlightRecords {
         admitScheduledRecords(&admission)
     }
 
-    /// The limit of keys bounds these records, so they need no room in the admission.
+    /// The limit of queues bounds their records, so only those of the `ScheduledKeys` need room in the admission.
     private mutating func admitNextRecordsOfKeys(_ admission: inout Admission) {
-        while hasRoomForRange, let entry = keys.popNext(wall: admission.wall) { admit(entry, into: &admission) }
+        while hasRoomForRange, let entry = keys.popNext(wall: admission.wall, isWanted: admission.hasRoom) {
+            admit(entry, into: &admission)
+        }
     }
 
     private mutating func admitScheduledRecords(_ admission: inout Admission) {
@@ -124,11 +147,12 @@ extension InFlightRecords {
         if nextOffset != previousNextOffset { revision += 1 }
     }
 
-    /// Admits or defers a new record. Returns false if its key is one too many.
+    /// Admits or defers a new record. Returns false if it has a key, and the keys have no room.
     private mutating func reach(_ record: ScannedRecord, _ admission: inout Admission) -> Bool {
         let entry = KeyQueue.Entry(offset: record.offset, time: deferralRules.delays.deliveryTime(of: record))
         if deferralRules.isOrdered, let key = record.key {
-            guard keys.append(entry, to: key) else { return false }
+            guard keys.hasRoom(for: key) else { return false }
+            keys.append(entry, to: key)
             admitNextRecordsOfKeys(&admission)
             return true
         }
@@ -159,7 +183,7 @@ extension InFlightRecords {
         at offset: Int64, requestedTime: ScannedRecord.RequestedTime, admission: Admission
     ) -> InFlightRange.State {
         let record = ScannedRecord(offset: offset, timestamp: admission.wall.timestamp, requestedTime: requestedTime)
-        switch deferralRules.delays.deliveryTime(of: record) {
+        switch keys.delayHistory.delays(at: offset).deliveryTime(of: record) {
         case .immediately, .fromAdmission: return .available(from: admission.now)
         case .never(let reason): return .archiving(reason)
         case .at(let due):
@@ -193,6 +217,9 @@ extension InFlightRecords {
         if keys.queues.count >= KeyQueues.maximumCount {
             return "\(keys.queues.count) keys wait for a dead, retrying or scheduled record, which is the limit"
         }
+        if keys.scheduled.isFull {
+            return "\(keys.scheduled.count) records with a key are scheduled, which is the limit"
+        }
         return hasRoomForRange ? nil : "\(ranges.count) ranges of records are dead or retrying, which is the limit"
     }
 
@@ -203,7 +230,19 @@ extension InFlightRecords {
         report.scheduledCount = schedule.count(dueAfter: wall)
         report.lagCount = schedule.count - report.scheduledCount
         report.nextDueTime = schedule.nextDueTime
-        for queue in keys.queues.values where queue.hasWaitingRecords {
+        if let first = keys.scheduled.first {
+            report.startOffset = min(report.startOffset, first.offset)
+            report.nextDueTime = min(report.nextDueTime ?? first.record.due, first.record.due)
+            if keys.scheduled.lastDueTime > wall {
+                report.scheduledCount &+= keys.scheduled.count
+            } else {
+                report.lagCount &+= keys.scheduled.count
+            }
+        }
+        for queue in keys.queues.values {
+            report.startOffset = min(report.startOffset, queue.redeliveries.first ?? .max)
+            report.lagCount &+= Int64(queue.redeliveries.count)
+            guard queue.hasWaitingRecords else { continue }
             report.startOffset = min(report.startOffset, queue.waitingOffsets?.lowerBound ?? .max)
             if queue.current == nil, let due = queue.dueTime, due > wall {
                 report.scheduledCount &+= queue.waitingCount

@@ -10,6 +10,12 @@ struct KeyQueue: Equatable, Sendable {
     struct Entry: Equatable, Sendable {
         let offset: Int64
         let time: DeliveryTime
+
+        /// nil unless the record has a time of its own.
+        var scheduled: ScheduledRecord? {
+            guard case .at(let due) = time else { return nil }
+            return ScheduledRecord(due: WallTime(timestamp: due), offset: offset)
+        }
     }
 
     /// The offset of the record whose turn it is. `InFlightRecords.ranges` has its state.
@@ -23,9 +29,18 @@ struct KeyQueue: Equatable, Sendable {
     /// The offsets among which the other waiting records are; nil if there are no others.
     private(set) var uncached: Range<Int64>?
 
+    /// The offsets of finished records that an operator wants to be delivered again, in ascending order. They go before the waiting ones.
+    var redeliveries: [Int64] = []
+
     init() {}
 
-    var isEmpty: Bool { current == nil && !hasWaitingRecords }
+    /// Makes the queue of a key that returns from the `ScheduledKeys`.
+    init(_ scheduled: [ScheduledRecord]) {
+        cached = ArraySlice(scheduled.map { Entry(offset: $0.offset, time: .at($0.due.timestamp)) })
+        waitingCount = Int64(scheduled.count)
+    }
+
+    var isEmpty: Bool { current == nil && !hasWaitingRecords && redeliveries.isEmpty }
     var hasWaitingRecords: Bool { !cached.isEmpty || uncached != nil }
     /// Whether records wait, and the first of them has to be found in the log.
     var needsScan: Bool { cached.isEmpty && uncached != nil }
@@ -34,6 +49,12 @@ struct KeyQueue: Equatable, Sendable {
     var waitingOffsets: Range<Int64>? {
         guard let first = cached.first, let last = cached.last else { return uncached }
         return first.offset..<(uncached?.upperBound ?? last.offset + 1)
+    }
+
+    /// The waiting records, if all are in memory and have times.
+    var scheduledRecords: [ScheduledRecord]? {
+        let scheduled = cached.compactMap(\.scheduled)
+        return uncached == nil && scheduled.count == cached.count ? scheduled : nil
     }
 
     /// Adds a record that the group has just reached.
@@ -63,6 +84,7 @@ struct KeyQueue: Equatable, Sendable {
     /// Forgets the records from `end` on.
     mutating func truncate(to end: Int64) {
         if let offset = current, offset >= end { current = nil }
+        redeliveries.removeAll { $0 >= end }
         guard let offsets = waitingOffsets, offsets.upperBound > end else { return }
         dropCache()
         uncached = offsets.lowerBound < end ? offsets.lowerBound..<end : nil

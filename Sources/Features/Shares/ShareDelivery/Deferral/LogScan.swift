@@ -1,10 +1,11 @@
 import MartletBugInjection
 import MartletBytes
+import MartletCollections
 import MartletKafkaMessages
 import MartletRecords
 
 /// Stands for a record's key. Two keys with the same hash are ordered as if they were one, which loses no guarantee.
-typealias KeyHash = Int64
+public typealias KeyHash = Int64
 
 /// What a group needs to know of a record to defer it.
 struct ScannedRecord: Equatable, Sendable {
@@ -38,6 +39,10 @@ public struct LogScan: Equatable, Sendable {
         case waitingRecords
         /// The next records to fall due, where `Schedule` had no room to remember them.
         case scheduledRecords
+        /// The scheduled record with the lowest offset, for reports and resets.
+        case firstScheduledRecord
+        /// The `ScheduledKeys`, which a new leader does not know.
+        case scheduledKeys
     }
 
     private static var maximumRecords: Int { Threshold.shareDeferral.isSmall ? 5 : 16 << 10 }
@@ -79,6 +84,13 @@ public struct LogScan: Equatable, Sendable {
             }
         }
         guard !offsets.isEmpty else { return nil }
+    }
+
+    /// The key of the record at an offset; nil if it has none, or there is no such record.
+    public func key(at offset: Int64) -> KeyHash? {
+        let index = records.partitionPoint { $0.offset >= offset }
+        guard index < records.endIndex, records[index].offset == offset else { return nil }
+        return records[index].key
     }
 
     private var isFull: Bool { records.count >= Self.maximumRecords }

@@ -19,6 +19,8 @@ struct Schedule: Equatable, Sendable {
     private var isRescanning = false
     /// Whether the last span has got records that are not sorted yet.
     private var isAdding = false
+    /// Whether the first span's first record is being looked for.
+    private var isFindingStart = false
 
     var isEmpty: Bool { spans.isEmpty }
     /// No scheduled record has a lower offset.
@@ -135,9 +137,20 @@ struct Schedule: Equatable, Sendable {
         return missing
     }
 
-    /// Has the spans counted again whose first records the log has deleted.
-    mutating func recount(below logStartOffset: Int64) {
-        for index in spans.indices where spans[index].offsets.lowerBound < logStartOffset { spans[index].recount() }
+    /// Asks for scans that make `startOffset` that of a scheduled record, unless it is.
+    mutating func findStart() { isFindingStart = spans.first.map { $0.mayStartLater && !$0.isRescanning } ?? false }
+
+    /// Where the next of those scans begins.
+    var startScanOffset: Int64? { isFindingStart ? startOffset : nil }
+
+    mutating func moveStart(by scan: LogScan) {
+        if !spans.isEmpty { spans[0].moveStart(by: scan) }
+        findStart()
+    }
+
+    /// Has the spans counted again that begin below an offset, because the log has removed records there.
+    mutating func recount(below offset: Int64) {
+        for index in spans.indices where spans[index].offsets.lowerBound < offset { spans[index].recount() }
         summarizeSpans()
     }
 

@@ -8,7 +8,21 @@ struct ScheduledRecord: Comparable, Sendable {
     let due: WallTime
     let offset: Int64
 
+    static let beforeAll = ScheduledRecord(due: WallTime(timestamp: -1), offset: 0)
+
     static func < (left: Self, right: Self) -> Bool { (left.due, left.offset) < (right.due, right.offset) }
+}
+
+extension ScheduledRecord {
+    init(from cursor: inout ByteCursor) throws(DecodeError) {
+        due = WallTime(timestamp: try cursor.varlong())
+        offset = try cursor.varlong()
+    }
+
+    func write(to writer: inout ByteWriter) {
+        writer.writeVarlong(due.timestamp)
+        writer.writeVarlong(offset)
+    }
 }
 
 /// The scheduled records in a range of offsets.
@@ -42,13 +56,15 @@ struct ScheduleSpan: Equatable, Sendable {
     let rules: Rules
     private(set) var offsets: Range<Int64>
     /// The last record that has left the span.
-    private(set) var watermark = ScheduledRecord(due: WallTime(timestamp: -1), offset: 0)
+    private(set) var watermark = ScheduledRecord.beforeAll
     /// How many records are scheduled. It serves only reports, since the log may have lost some.
     private(set) var count: Int64 = 1
     /// No record is due after this time.
     private var lastDueTime: WallTime
     private var cached = EarliestRecords()
     private var rescan: Rescan?
+    /// Whether the record at the first offset may have left. Reports would take that offset for the oldest unfinished job.
+    private(set) var mayStartLater = false
 
     init(first record: ScheduledRecord, rules: Rules) {
         self.rules = rules
@@ -90,6 +106,7 @@ struct ScheduleSpan: Equatable, Sendable {
     mutating func removeFirst() {
         guard let record = cached.popFirst() else { preconditionFailure("only a record in memory can be due") }
         watermark = record
+        if record.offset == offsets.lowerBound { mayStartLater = true }
         count = max(count - 1, 0)
         if rescan?.hasCounted(record) == true { rescan?.count -= 1 }
     }
@@ -140,6 +157,18 @@ struct ScheduleSpan: Equatable, Sendable {
         return finish(progress)
     }
 
+    /// Lets the span begin at its first scheduled record, by a scan that has its first offset.
+    ///
+    /// A rescan has to end first. It counts the deleted records, and a restart repeats it only while the span begins among them.
+    mutating func moveStart(by scan: LogScan) {
+        guard scan.offsets.contains(offsets.lowerBound), !isRescanning else { return }
+        let own = scan.records.lazy.filter { [offsets] in offsets.contains($0.offset) }
+        let found = own.first { scheduledRecord(for: $0) != nil }
+        let start = min(found?.offset ?? scan.offsets.upperBound, offsets.upperBound - 1)
+        mayStartLater = found == nil && scan.offsets.upperBound < offsets.upperBound
+        offsets = start..<offsets.upperBound
+    }
+
     /// Returns nil unless this record of the span is still scheduled.
     func scheduledRecord(for scanned: ScannedRecord) -> ScheduledRecord? {
         if rules.excludesKeys, scanned.key != nil { return nil }
@@ -153,7 +182,11 @@ struct ScheduleSpan: Equatable, Sendable {
         cached = rescan.found
         // Records have left the span while the scan ran.
         while let first, first <= watermark { _ = cached.popFirst() }
-        if let firstOffset = rescan.firstOffset { offsets = firstOffset..<offsets.upperBound }
+        if let firstOffset = rescan.firstOffset, firstOffset > offsets.lowerBound {
+            offsets = firstOffset..<offsets.upperBound
+        }
+        // That record may have left too.
+        mayStartLater = true
         let previousCount = count
         count = max(rescan.count, Int64(cached.records.count))
         return max(previousCount - count, 0)
@@ -163,12 +196,9 @@ struct ScheduleSpan: Equatable, Sendable {
 
     init(from cursor: inout ByteCursor, within limits: Range<Int64>) throws(DecodeError) {
         offsets = try cursor.offsets(within: limits)
-        var delays = DelayRules()
-        delays.fixed = try cursor.varlong(atLeast: 0, atMost: ScannedRecord.latestTimestamp)
-        delays.longest = try cursor.varlong(atLeast: 0, atMost: ScannedRecord.latestTimestamp)
-        delays.retention = try cursor.varlong()
-        rules = Rules(delays: delays, excludesKeys: try cursor.bool())
-        watermark = ScheduledRecord(due: WallTime(timestamp: try cursor.varlong()), offset: try cursor.varlong())
+        rules = Rules(delays: try DelayRules(from: &cursor), excludesKeys: try cursor.bool())
+        watermark = try ScheduledRecord(from: &cursor)
+        mayStartLater = true
         count = try cursor.varlong(atLeast: 0, atMost: offsets.length)
         cached = EarliestRecords(noneDueBefore: WallTime(timestamp: try cursor.varlong()))
         lastDueTime = WallTime(timestamp: try cursor.varlong())
@@ -176,12 +206,9 @@ struct ScheduleSpan: Equatable, Sendable {
 
     func write(to writer: inout ByteWriter, after previousEnd: Int64) {
         writer.write(offsets, after: previousEnd)
-        writer.writeVarlong(rules.delays.fixed)
-        writer.writeVarlong(rules.delays.longest)
-        writer.writeVarlong(rules.delays.retention)
+        rules.delays.write(to: &writer)
         writer.write(rules.excludesKeys)
-        writer.writeVarlong(watermark.due.timestamp)
-        writer.writeVarlong(watermark.offset)
+        watermark.write(to: &writer)
         writer.writeVarlong(min(count, offsets.length))
         writer.writeVarlong(nextDueTime.timestamp)
         writer.writeVarlong(lastDueTime.timestamp)

@@ -8,31 +8,38 @@ import MartletShareDelivery
 ///
 /// Only a record's key and time tell whether it is deferred or finished, so the check reads the records.
 final class RedeliveryCheck {
+    /// The remaining acknowledgements, and the keys of the records that they redeliver, by offset.
+    struct Checked {
+        let runs: [AcknowledgementRun]
+        var recordKeys: [Int64: KeyHash] = [:]
+    }
+
     /// Below the 15 s for which the commands wait for a response.
     private static let timeout = Interval.seconds(10)
 
     private let runs: [AcknowledgementRun]
     private let partition: SharePartition
-    private let completion: (Result<[AcknowledgementRun], ShareError>) -> Void
+    private let completion: (Result<Checked, ShareError>) -> Void
     private let deadline: MonotonicTime
     /// In ascending order.
     private var unchecked: ArraySlice<Int64>
     private var pending: Set<Int64> = []
+    private var recordKeys: [Int64: KeyHash] = [:]
 
     /// Completes with the remaining acknowledgements: at once, unless a redelivery meets an order or delays.
     static func run(
         on runs: [AcknowledgementRun], in partition: SharePartition,
-        completion: @escaping (Result<[AcknowledgementRun], ShareError>) -> Void
+        completion: @escaping (Result<Checked, ShareError>) -> Void
     ) {
         let offsets = runs.flatMap(\.redeliveredOffsets)
         let defersRecords = partition.rules.deferral.needsScan || partition.records?.hasDeferredRecords == true
-        guard !offsets.isEmpty, defersRecords else { return completion(.success(runs)) }
+        guard !offsets.isEmpty, defersRecords else { return completion(.success(Checked(runs: runs))) }
         RedeliveryCheck(runs, offsets: offsets, partition: partition, completion: completion).checkNext()
     }
 
     private init(
         _ runs: [AcknowledgementRun], offsets: [Int64], partition: SharePartition,
-        completion: @escaping (Result<[AcknowledgementRun], ShareError>) -> Void
+        completion: @escaping (Result<Checked, ShareError>) -> Void
     ) {
         self.runs = runs
         self.partition = partition
@@ -48,7 +55,8 @@ final class RedeliveryCheck {
         }
         guard let first = unchecked.first, first < records.nextOffset else {
             pending.formUnion(unchecked)
-            return completion(.success(runs.flatMap { $0.removingRedeliveries(of: pending) }))
+            let remaining = runs.flatMap { $0.removingRedeliveries(of: pending) }
+            return completion(.success(Checked(runs: remaining, recordKeys: recordKeys)))
         }
         guard first < partition.readableEnd, partition.now < deadline else {
             return completion(
@@ -76,6 +84,8 @@ final class RedeliveryCheck {
                 pending.insert(offset)
             } else if early.contains(offset) {
                 return completion(.failure(ShareError(.invalidRequest, message: DeliverAtHeader.notDueMessage)))
+            } else {
+                recordKeys[offset] = scan.key(at: offset)
             }
             unchecked.removeFirst()
         }

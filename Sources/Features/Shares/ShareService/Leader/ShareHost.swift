@@ -56,7 +56,9 @@ final class ShareHost {
             }
             RedeliveryCheck.run(on: newRuns, in: partition) { outcome in
                 switch outcome {
-                case .success(let checked): partition.acknowledge(checked, by: member.id, completion: completion)
+                case .success(let checked):
+                    partition.acknowledge(
+                        checked.runs, by: member.id, recordKeys: checked.recordKeys, completion: completion)
                 case .failure(let error): completion(error)
                 }
             }
@@ -109,8 +111,8 @@ final class ShareHost {
         partition.confirmAgain(acquisitions, completion: completion)
     }
 
-    func release(heldBy member: ShareMember, in keys: [TopicIDPartition]) {
-        for key in keys { existing(key, of: member.group)?.release(heldBy: member) }
+    func release(heldBy member: ShareMember, in keys: [TopicIDPartition], mayStillWork: Bool) {
+        for key in keys { existing(key, of: member.group)?.release(heldBy: member, mayStillWork: mayStillWork) }
     }
 
     // MARK: Requests of brokers

@@ -42,6 +42,7 @@ final class SharePartition: PartitionSubscriber {
     var awaitsDownload = false
     /// The user of the last fetch.
     private(set) var lastWorker: ActingUser?
+    let gapFinder = GapFinder()
     private var contenders = ShareContenders<ShareFetchID>()
     private let deadLetterWriter = DeadLetterWriter()
     private let scanners = LogScan.Purpose.allCases.map(LogScanner.init)
@@ -129,8 +130,8 @@ final class SharePartition: PartitionSubscriber {
     /// The claim may have ended in two ways. Another replica may lead. Or the group was reset: that is allowed while it
     /// has no members, and a worker without a session is not a member.
     ///
-    /// In an ordered group the check has another use. Its write has the outcomes of the records before these in their
-    /// keys. Without it a crash could bring such a record back after a worker has begun with the next.
+    /// In an ordered group the check has another use. Its write has these locks, and the outcomes of the records before these in
+    /// their keys. Without it a crash could give a key to a second worker.
     func confirm(_ acquisition: Acquisition, for member: ShareMember, completion: @escaping (Bool) -> Void) {
         let route = environment.topics[hosted.topicID]?.route(hosted.id.partition)
         let isOnlyReplica = route?.state.replicas.count == 1
@@ -156,9 +157,12 @@ final class SharePartition: PartitionSubscriber {
         }
     }
 
+    /// Whether a fetch would only have to wait again, although records are available.
+    private var isFetchUseless: Bool { awaitsDownload || gapFinder.isSearching }
+
     /// Whether a fetch that waited here would be woken at once.
     var hasAvailableRecords: Bool {
-        guard let records, !awaitsDownload else { return false }
+        guard let records, !isFetchUseless else { return false }
         return records.availableCount(below: readableEnd, now: now) > 0
     }
 
@@ -183,7 +187,7 @@ final class SharePartition: PartitionSubscriber {
     }
 
     private func wakeFetches() {
-        guard let records, !storage.isFailing, !awaitsDownload else { return }
+        guard let records, !storage.isFailing, !isFetchUseless else { return }
         let fetches = contenders.wake(for: records, below: readableEnd, now: now, rules: rules)
         for fetch in fetches { environment.wake(fetch) }
     }
@@ -191,10 +195,15 @@ final class SharePartition: PartitionSubscriber {
     // MARK: Changing the records
 
     /// Applies acknowledgements at once, and completes when they are stored.
-    func acknowledge(_ runs: [AcknowledgementRun], by member: Name, completion: @escaping (ShareError?) -> Void) {
+    ///
+    /// - Parameter recordKeys: the keys of the records that are to be redelivered, by their offsets.
+    func acknowledge(
+        _ runs: [AcknowledgementRun], by member: Name, recordKeys: [Int64: KeyHash] = [:],
+        completion: @escaping (ShareError?) -> Void
+    ) {
         guard records != nil else { return completion(Self.noLocks) }
         do {
-            try records?.acknowledge(runs, by: member, now: now, rules: rules)
+            try records?.acknowledge(runs, by: member, recordKeys: recordKeys, now: now, rules: rules)
         } catch {
             return completion(error)
         }
@@ -211,11 +220,11 @@ final class SharePartition: PartitionSubscriber {
         changeRecords { $0.withdraw(acquisition, now: now) }
     }
 
-    /// Releases the records of a member whose session has ended.
-    func release(heldBy member: ShareMember) {
+    /// Releases the records of a member whose session has ended. See `InFlightRecords.release`.
+    func release(heldBy member: ShareMember, mayStillWork: Bool) {
         guard let session = member.session, !contenders.isSuperseded(session: session, of: member.id) else { return }
         contenders.remove(member.id)
-        changeRecords { $0.release(heldBy: member.id, now: now, rules: rules) }
+        changeRecords { $0.release(heldBy: member.id, mayStillWork: mayStillWork, now: now, rules: rules) }
     }
 
     /// Changes the records, if they are loaded, and acts on the change.
@@ -257,6 +266,7 @@ final class SharePartition: PartitionSubscriber {
         let deferralRules = deferralRules
         changeRecordsQuietly { records in
             records.adopt(deferralRules)
+            records.noteCompaction(below: hosted.log.cleanedOffset)
             var hasFinishedRecords = true
             while hasFinishedRecords {
                 records.admitRecords(now: now, wall: wall, localStartOffset: hosted.log.localStartOffset, rules: rules)
@@ -274,6 +284,7 @@ final class SharePartition: PartitionSubscriber {
     private var deferralRules: DeferralRules {
         var deferral = rules.deferral
         deferral.storesLongPauses = environment.view.image.formatLevel.hasLongSharePauses
+        deferral.storesKeyDetails = environment.view.image.formatLevel.hasShareKeyDetails
         guard deferral.needsScan, let topic = environment.topics[hosted.topicID] else { return deferral }
         return deferral.applied(to: topic.configuration)
     }
@@ -370,7 +381,7 @@ final class SharePartition: PartitionSubscriber {
     /// Expires waiters and silent members, and closes the partition if nothing needs it. It is called every second.
     func sweep() {
         // A download for which the cache had no room has not begun, so nothing would announce its end.
-        if awaitsDownload || records?.hasDeferredRecords == true { recordsDidChange() }
+        if awaitsDownload || records?.hasDeferredRecords == true { changeRecords { $0.refreshStartOffset() } }
         expireWaiters()
         contenders.removeSilentMembers(now: now)
         // The remaining members may hold more locks now.

@@ -58,7 +58,7 @@ struct SharedRecords: Sendable {
 final class ShareRead {
     /// Of a larger batch only the acquired records are sent, unless it is compressed. See `slice(of:keeping:)`.
     private static var largestUnslicedBatch: Int { Threshold.shareBatchSlicing.isSmall ? 64 : 32 << 10 }
-    /// The shard decompresses no more of a batch to find its gaps or to slice it. A larger one is left to the client.
+    /// The shard decompresses no more of a batch to find its gaps or to slice it. A larger one is not sliced.
     private static var maximumDecompressedBytes: Int { Threshold.shareBatchSlicing.isSmall ? 256 : 1 << 20 }
 
     /// What even the smallest read takes from `workBudget`.
@@ -271,9 +271,11 @@ final class ShareRead {
             // response, so they would reach the delivery limit and get dead letters.
             let skipsGaps = order.skipsGaps || batchOffsets.lowerBound < records.nextOffset
             let looksForGaps = skipsGaps && header.recordCount <= header.lastOffsetDelta
-            if looksForGaps, let present = offsetsOfRecords(in: batch) {
+            switch looksForGaps ? findRecords(in: batch) : nil {
+            case .tooLarge: return nil
+            case .records(let present):
                 records.acquire(batchOffsets, withRecordsAt: present, into: &acquisition, now: now, rules: rules)
-            } else {
+            case .unreadable, nil:
                 records.acquire(batchOffsets, into: &acquisition, now: now, rules: rules)
             }
             let taken = acquisition.offsets(inLastBatch: batchOffsets)
@@ -283,30 +285,9 @@ final class ShareRead {
         return position > offsets.lowerBound ? position : nil
     }
 
-    /// The runs of offsets at which a batch has records; nil if it is damaged or too large.
-    private func offsetsOfRecords(in batch: RecordBatchView) -> [Range<Int64>]? {
-        let header = batch.header
-        guard batch.isChecksumValid, let codec = header.attributes.compression else { return nil }
-        do {
-            let bytes = try scratch.decompress(batch.storedRecords, codec, limit: Self.maximumDecompressedBytes)
-            workBudget -= bytes.count
-            var records = RecordIterator(bytes, count: header.recordCount)
-            var runs: [Range<Int64>] = []
-            while let record = try records.next() {
-                let offset = header.offset(of: record)
-                let previousEnd = runs.last?.upperBound ?? header.baseOffset
-                guard previousEnd <= offset, offset < header.nextOffset else { return nil }
-                if let last = runs.last, last.upperBound == offset {
-                    runs[runs.count - 1] = last.lowerBound..<offset + 1
-                } else {
-                    runs.append(offset..<offset + 1)
-                }
-            }
-            return runs
-        } catch {
-            workBudget -= Self.maximumDecompressedBytes
-            return nil
-        }
+    private func findRecords(in batch: RecordBatchView) -> GapFinder.Outcome {
+        partition.gapFinder.find(
+            in: batch, of: partition, scratch: scratch, limit: Self.maximumDecompressedBytes, workBudget: &workBudget)
     }
 
     /// Copies a batch for the response, or only the `taken` records.

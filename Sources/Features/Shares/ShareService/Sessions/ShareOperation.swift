@@ -83,7 +83,10 @@ final class ShareOperation {
         let operation = ShareOperation(service: service, context: context, session: session, respond: respond)
         // The acknowledgements come first, since closing the session releases what the member still holds.
         operation.acknowledge(request)
-        if request.closesSession { service.sessions.close(session) }
+        if request.closesSession {
+            session.isClosedByMember = true
+            service.sessions.close(session)
+        }
         if let fetch = request.fetch, !fetch.demand.isMet, !session.isClosed {
             operation.beginFetch(fetch, hasNewPartitions: hasNewPartitions, listsAllPartitions: request.opensSession)
         } else {

@@ -35,6 +35,8 @@ final class ShareSession {
     /// of one that it has forgotten.
     fileprivate var known: [TopicIDPartition: Bool] = [:]
     fileprivate(set) var isClosed = false
+    /// Whether the member has asked for the session's end, and so has stopped working on its records.
+    var isClosedByMember = false
     /// How many of its fetches have no response yet.
     var fetchesUnderWay = 0
 
@@ -120,12 +122,13 @@ final class ShareSessions {
         session.isClosed = true
         guard session.fetchesUnderWay == 0 else { return }
         let member = session.member
+        let mayStillWork = !session.isClosedByMember
         let keysByShard = Dictionary(grouping: session.known.keys) { key in
             environment.topics[key.topicID]?.route(key.partition)?.shard
         }
         for (shard, keys) in keysByShard {
             guard let shard else { continue }
-            environment.run(on: shard) { $0.host.release(heldBy: member, in: keys) }
+            environment.run(on: shard) { $0.host.release(heldBy: member, in: keys, mayStillWork: mayStillWork) }
         }
     }
 

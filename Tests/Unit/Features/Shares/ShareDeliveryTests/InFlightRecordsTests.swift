@@ -110,7 +110,7 @@ struct InFlightRecordsTests {
         #expect(queue.acknowledge(.accept, [0..<5, 9..<11]) == .invalidRecordState)
         #expect(queue.acknowledge(.accept, [0..<5, 20..<21]) == .invalidRequest)
         #expect(queue.acknowledge(.accept, [0..<5, 4..<6]) == .invalidRequest)
-        #expect(queue.records == before)
+        #expect(queue.records.ranges == before.ranges && queue.records.revision == before.revision)
         queue.acknowledge(.accept, [0..<5, 7..<8])
         #expect(
             [queue.acknowledge(.accept, [0..<5]), queue.acknowledge(.accept, [7..<8])] == [.none, .invalidRecordState])
@@ -226,7 +226,7 @@ struct InFlightRecordsTests {
                 if generator.next() % 2 == 0 { try queue.restart() } else { queue.pass(30_000) }
                 holders = [:]
             case 1:
-                queue.records.release(heldBy: member, now: queue.now, rules: queue.rules)
+                queue.records.release(heldBy: member, mayStillWork: true, now: queue.now, rules: queue.rules)
                 holders = holders.filter { $1 != member }
             case 2..<10:
                 for offset in queue.fetch(member, atMost: 9, splitsBatches: generator.next() % 2 == 0).joined() {
