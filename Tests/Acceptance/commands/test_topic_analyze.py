@@ -6,6 +6,7 @@ from testkit import brokers
 from testkit.cli import Commands
 from testkit.http_api import SETTINGS, Api, open_transaction, problem, producer, refusal
 from testkit.selection import need
+from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 # Partition 0 has 300 records of one key, partition 1 has 100 records with keys of their own, and partition 2 is empty.
@@ -97,4 +98,8 @@ def test_the_steps_of_the_http_api_add_up_to_the_commands_result(own):
     cursor = steps[0]["cursor"]
     assert refusal(api.post, f"/topics/{topic}/search", cursor=cursor) == 400
     assert "not valid" in problem(api.post, path, cursor=cursor[:-8])["detail"]
-    assert refusal(api.post, f"/topics/{api.create('another')}/analysis", cursor=cursor) == 410
+    assert refusal(api.post, path, cursor=cursor) == 400
+    assert refusal(api.post, f"/topics/{api.create('another')}/analysis", all=True, cursor=cursor) == 400
+    api.delete(f"/topics/{topic}")
+    api.create(topic)
+    wait_until(lambda: refusal(api.post, path, all=True, cursor=cursor) == 410)

@@ -673,12 +673,13 @@ def test_a_search_finds_every_planted_record_and_its_coverage_adds_up(api, name,
 def test_readers_go_on_after_a_trim_and_say_what_they_have_missed(api, name, start):
     path = filled(api, name, 100)
     cursor = api.post(f"{path}/search", limit=10)["cursor"]
+    forwards = api.get(f"{path}/records", limit=10)["cursor"]
     backwards = api.get(f"{path}/records", limit=10, order="newest")["cursor"]
     with api.follow(name, offset=10) as earlier:
         api.produce(name, "100", "101")
     assert mirrors.delete_records(api.broker, name, start) == 0
     steps = list(api.steps("POST", f"{path}/search", cursor=cursor))
-    assert numbers(records_of(steps)) == numbers(api.read(name, cursor=cursor, limit=20)) == list(range(start, 100))
+    assert numbers(records_of(steps)) == numbers(api.read(name, cursor=forwards, limit=20)) == list(range(start, 100))
     assert sum(step["coverage"]["deleted"] for step in steps) == min(start, 100) - 10
     assert numbers(api.read(name, cursor=backwards, order="newest", limit=20))[::-1] == list(range(start, 90))
     with api.follow(name, earlier.id) as stream:
@@ -689,17 +690,41 @@ def test_readers_go_on_after_a_trim_and_say_what_they_have_missed(api, name, sta
 def test_positions_in_a_deleted_topic_do_not_fit_its_successor(api, name, count):
     path = filled(api, name, 10)
     cursor = api.post(f"{path}/search", limit=1)["cursor"]
+    page_cursor = api.get(f"{path}/records", limit=1)["cursor"]
     with api.follow(name) as stream:
         api.delete(path)
         filled(api, name, count)
         assert stream.ending() == 410 and stream.records == []
     assert (
         refusal(api.search, name, cursor=cursor)
-        == refusal(api.read, name, cursor=cursor)
+        == refusal(api.read, name, cursor=page_cursor)
         == refusal(api.follow, name, stream.id)
         == 410
     )
     assert len(api.read(name)) == count
+
+
+def test_a_cursor_continues_only_its_own_request(api, name):
+    path = filled(api, name, 10)
+    question = {"filter": "offset != 3", "order": "newest"}
+    cursor = api.post(f"{path}/search", limit=1, **question)["cursor"]
+    for other in {}, {"filter": "offset != 3"}, question | {"filter": "true"}, question | {"key": "a"}:
+        assert refusal(api.search, name, cursor=cursor, **other) == 400
+    assert refusal(api.read, name, cursor=api.post(f"{path}/search", limit=1)["cursor"]) == 400
+    rest = api.search(name, cursor=cursor, limit=5, order="newest", ignoreCase=False, filter="offset != 3")
+    assert numbers(rest) == [8, 7, 6, 5, 4, 2, 1, 0]
+
+
+def test_a_replay_has_the_now_of_its_dry_run(api, name):
+    api.produce(api.create(name), "0")
+    target, route = api.create(name + "again"), f"/topics/{name}/replay"
+    deadline = int(time.time() * 1000) + 2000
+    question = {"target": target, "filter": f"now < {deadline}"}
+    preview = api.post(route, dryRun=True, **question)
+    wait_until(lambda: time.time() * 1000 > deadline)
+    assert refusal(api.replay, name, cursor=preview["start"], target=target) == 400
+    assert api.replay(name, cursor=preview["start"], **question) == preview["count"]
+    assert api.replay(name, **question) == 0
 
 
 def test_a_replay_copies_the_bytes_that_its_dry_run_has_counted(api, name):

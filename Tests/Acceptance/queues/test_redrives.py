@@ -60,6 +60,16 @@ def test_a_key_returns_to_its_partition(broker, queue):
     assert numbers(sent_back(broker)) == list(range(6))
 
 
+def test_a_cursor_keeps_the_conditions_and_the_dry_run(broker, queue):
+    add_letters(queue, "a" * 1001 + "b")
+    cursor = Api(broker).post(ROUTE, key="a", dryRun=True)["cursor"]
+    for other in {}, {"key": "a"}, {"dryRun": True}:
+        assert refusal(Api(broker).post, ROUTE, cursor=cursor, **other) == 400
+    assert refusal(Api(broker).get, "/groups/workers/dead-letters", cursor=cursor) == 400
+    assert send(broker, cursor=cursor, key="a", dryRun=True) == 1
+    assert sent_back(broker) == []
+
+
 def test_runs_at_the_same_time_send_each_letter_once(broker, queue):
     add_letters(queue, "ab" * 50)
     with ThreadPoolExecutor() as pool:

@@ -72,6 +72,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     /// Whether the cursors and event ids of the HTTP API begin with a version.
     public var hasVersionedCursors: Bool { self >= .one }
 
+    /// Whether the cursors of the HTTP API have the time of their first request, and a digest of its parameters.
+    public var hasQuestionsInCursors: Bool { self >= .four }
+
     /// Whether an election compares the replicas' logs if no in-sync replica is left.
     public var comparesLogs: Bool { self >= .two }
 

@@ -24,10 +24,12 @@ enum AnalysisEndpoint {
         let partitions = try parameters.partitions(of: call[path: "topic"])
         let sampleSize = try sampleSize(from: parameters)
         let keyFormat = try parameters.binaryFormats().key
-        if let cursor = try parameters.text("cursor") {
-            let analysis = try decode(cursor, topic: partitions.topic, call: call)
-            let query = try RecordQuery(call, parameters: parameters)
-            query.resume(analysis.rest) { _ in takeStep(of: analysis, keyFormat: keyFormat, call: call) }
+        let paging = try Paging(call, parameters: parameters, purpose: .analysis, lifetime: cursorLifetime)
+        if let position = paging.position {
+            let analysis = try decode(position, topic: partitions.topic)
+            RecordQuery.resume(analysis.rest, call: call) { _ in
+                takeStep(of: analysis, keyFormat: keyFormat, paging: paging, call: call)
+            }
             return
         }
         let begun = call.onSuccess { (analysis: TopicAnalysis) in
@@ -35,7 +37,7 @@ enum AnalysisEndpoint {
                 let advice = "choose at most \(maximumPartitions) partitions, or use 'martlet topic analyze'"
                 throw Problem(.badRequest, detail: advice)
             }
-            takeStep(of: analysis, keyFormat: keyFormat, call: call)
+            takeStep(of: analysis, keyFormat: keyFormat, paging: paging, call: call)
         }
         TopicAnalysis.begin(partitions, sampleSize: sampleSize, client: call.client, completion: begun)
     }
@@ -48,34 +50,33 @@ enum AnalysisEndpoint {
         return nil
     }
 
-    private static func takeStep(of analysis: TopicAnalysis, keyFormat: BinaryFormat?, call: APICall) {
+    private static func takeStep(of analysis: TopicAnalysis, keyFormat: BinaryFormat?, paging: Paging, call: APICall) {
         let respond = call.responding { (next: TopicAnalysis) in
-            let cursor: JSON = next.isFinished ? .null : .string(encode(next, call: call))
+            let cursor: JSON = next.isFinished ? .null : paging.cursor(at: encode(next, call: call))
             return next.json(keyFormat: keyFormat).merging(JSON(members: ["cursor": cursor]))
         }
         analysis.step(client: call.client, completion: respond)
     }
 
-    /// Signs the size of the rest's bytes, those bytes, and the figures.
-    private static func encode(_ analysis: TopicAnalysis, call: APICall) -> String {
+    /// Returns the size of the rest's bytes, those bytes, and the figures.
+    private static func encode(_ analysis: TopicAnalysis, call: APICall) -> [UInt8] {
         let rest = analysis.rest.encoded(at: call.caller.image.formatLevel)
         var writer = ByteWriter()
         writer.write(Int32(rest.count))
         writer.write(rest)
         analysis.write(to: &writer)
-        return call.caller.signer.sign(writer.bytes, for: .analysis, until: call.wallTime + cursorLifetime)
+        return writer.bytes
     }
 
-    private static func decode(_ cursor: String, topic: String, call: APICall) throws -> TopicAnalysis {
-        let signed = call.caller.signer.verify(cursor, for: .analysis, now: call.wallTime)
-        let analysis = try? signed?.content.withUnsafeBytes { bytes -> TopicAnalysis? in
+    private static func decode(_ position: [UInt8], topic: String) throws -> TopicAnalysis {
+        let analysis = try? position.withUnsafeBytes { bytes -> TopicAnalysis? in
             var content = ByteCursor(bytes)
             let restSize = try content.int32()
             let restBytes = try content.take(Int(restSize))
             guard let rest = RecordSelection.decode(Array(restBytes), topic: topic) else { return nil }
             return try TopicAnalysis(from: &content, rest: rest)
         }
-        guard let analysis else { throw Problem(.badRequest, detail: "the cursor is not valid, or has expired") }
+        guard let analysis else { throw Problem.invalidCursor }
         return analysis
     }
 }

@@ -53,11 +53,11 @@ enum QueueAdminEndpoints {
         options.reason = try parameters.text("reason").map(DeadLetterReason.init)
         options.listsRetried = try !parameters.flag("hideRetried")
         if let limit = try parameters.integer("limit", in: 0...1_000) { options.letterLimit = limit }
-        let cursor = try parameters.text("cursor")
+        let paging = try Paging(call, parameters: parameters)
         let opened = call.onSuccess { (scan: DeadLetterScan) in
-            if let cursor { try scan.resume(at: RecordSelection(cursor: cursor, of: scan.rest.topic, for: call)) }
+            if let rest = try paging.selection(of: scan.rest.topic) { try scan.resume(at: rest) }
             let respond = call.responding { (_: Void) in
-                scan.json.merging(JSON(members: ["cursor": scan.rest.nextCursor(for: call)]))
+                scan.json.merging(JSON(members: ["cursor": paging.nextCursor(at: scan.rest)]))
             }
             scan.step(completion: respond)
         }

@@ -132,7 +132,7 @@ enum RecordEndpoints {
             var rest = selection
             rest.ranges = page.rest
             let progress = JSON(members: [
-                "cursor": rest.nextCursor(for: call),
+                "cursor": query.paging.nextCursor(at: rest),
                 "unavailable": .array(rest.unavailable.map { .integer($0) }),
                 "heldBack": .ranges(rest.heldBack),
             ])
@@ -205,7 +205,7 @@ enum RecordEndpoints {
                 }
                 let respond = call.onSuccess { (step: RecordSearch.ReplayStep) in
                     if let failure = step.failure { throw failure }
-                    let summary = replaySummary(count: step.count, start: selection, call: call)
+                    let summary = replaySummary(count: step.count, start: selection, query: query)
                     call.respond(
                         HTTPResponse(records: [], otherMembers: summary.merging(query.progress(step.coverage))))
                 }
@@ -224,14 +224,15 @@ enum RecordEndpoints {
             return true
         }
         let respond = call.onSuccess { (coverage: RecordSearch.Coverage) in
-            let summary = replaySummary(count: count, start: selection, call: call)
+            let summary = replaySummary(count: count, start: selection, query: query)
             call.respond(HTTPResponse(records: sample.records, otherMembers: summary.merging(query.progress(coverage))))
         }
         query.search(selection).step(accept: accept, completion: respond)
     }
 
-    /// Describes a step. With the cursor `start`, a client replays exactly the offsets that it has previewed.
-    private static func replaySummary(count: Int, start: RecordSelection, call: APICall) -> JSON {
-        JSON(members: ["count": .integer(count), "start": start.cursor(for: call)])
+    /// Describes a step. With the cursor `start`, a real replay copies exactly the records that a dry run has counted.
+    private static func replaySummary(count: Int, start: RecordSelection, query: RecordQuery) -> JSON {
+        let realReplay = query.paging.removing(parameter: "dryRun")
+        return JSON(members: ["count": .integer(count), "start": realReplay.cursor(at: start)])
     }
 }

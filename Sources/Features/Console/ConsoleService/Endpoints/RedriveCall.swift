@@ -1,5 +1,6 @@
 import MartletAdminCore
 import MartletBytes
+import MartletClocks
 import MartletHTTPServer
 import MartletKafkaClientCore
 import MartletTextFormats
@@ -8,22 +9,21 @@ import MartletTopicRecords
 /// A request for one step of a `Redrive`. The client continues with the response's cursor.
 struct RedriveCall {
     private let call: APICall
+    private let paging: Paging
     private let redrive: Redrive
     private let filter: RecordFilter
     private let isDryRun: Bool
 
     static func start(_ call: APICall, parameters: Parameters) throws {
-        let options = try options(from: parameters, call: call)
+        let paging = try Paging(call, parameters: parameters)
+        let options = try options(from: parameters, now: paging.now, call: call)
         let isDryRun = try parameters.flag("dryRun")
         let isForced = try parameters.flag("force")
-        let cursor = try parameters.text("cursor")
         let opened = call.onSuccess { (redrive: Redrive) in
-            if let cursor {
-                let rest = try RecordSelection(cursor: cursor, of: redrive.rest.topic, for: call)
-                try redrive.resume(at: rest)
-            }
-            let request = RedriveCall(call: call, redrive: redrive, filter: options.filter, isDryRun: isDryRun)
-            if isDryRun, cursor == nil {
+            if let rest = try paging.selection(of: redrive.rest.topic) { try redrive.resume(at: rest) }
+            let request = RedriveCall(
+                call: call, paging: paging, redrive: redrive, filter: options.filter, isDryRun: isDryRun)
+            if isDryRun, paging.position == nil {
                 request.stepWithWarnings()
             } else if isDryRun || isForced {
                 request.step()
@@ -34,8 +34,7 @@ struct RedriveCall {
         Redrive.open(call[path: "group"], options, client: call.client, completion: opened)
     }
 
-    private static func options(from parameters: Parameters, call: APICall) throws -> RedriveOptions {
-        let now = call.wallTime
+    private static func options(from parameters: Parameters, now: WallTime, call: APICall) throws -> RedriveOptions {
         var options = RedriveOptions()
         let decoder = RecordDecoder(schemas: RecordQuery.schemaDecoder(for: call))
         options.filter = RecordFilter(try parameters.conditions(now: now), decoder: decoder, limitsWork: true)
@@ -97,7 +96,7 @@ struct RedriveCall {
                 "otherReaders": .strings(otherReaders),
                 "warnings": .strings(warnings),
                 "missingFields": .strings(filter.missingFields),
-                "cursor": redrive.rest.nextCursor(for: call),
+                "cursor": paging.nextCursor(at: redrive.rest),
             ])
             return tally.json.merging(details)
         }

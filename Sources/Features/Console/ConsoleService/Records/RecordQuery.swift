@@ -20,26 +20,26 @@ struct RecordQuery {
     let limit: Int
     let schemas: SchemaDecoder
     let filter: RecordFilter
+    let paging: Paging
     private let call: APICall
     private let start: StartPosition?
     private let end: StartPosition
-    private let cursor: String?
     private let asBase64: Bool
 
     init(_ call: APICall, parameters: Parameters) throws {
         self.call = call
+        paging = try Paging(call, parameters: parameters)
         partitions = try parameters.partitions(of: call[path: "topic"])
         let levels: [(String, IsolationLevel)] = [("committed", .readCommitted), ("uncommitted", .readUncommitted)]
         isolationLevel = try parameters.choice("isolation", among: levels) ?? .readCommitted
         limit = try parameters.integer("limit", in: 1...1_000) ?? 100
-        start = try Self.start(from: parameters, now: call.wallTime)
-        let untilMs = try parameters.time("until", now: call.wallTime)
+        start = try Self.start(from: parameters, now: paging.now)
+        let untilMs = try parameters.time("until", now: paging.now)
         end = if let untilMs { .timestamp(untilMs) } else { .latest }
-        cursor = try parameters.text("cursor")
         asBase64 = try parameters.choice("encoding", among: [("auto", false), ("base64", true)]) ?? false
         schemas = Self.schemaDecoder(for: call)
         let decoder = RecordDecoder(schemas: schemas, formats: try parameters.binaryFormats())
-        filter = RecordFilter(try parameters.conditions(now: call.wallTime), decoder: decoder, limitsWork: true)
+        filter = RecordFilter(try parameters.conditions(now: paging.now), decoder: decoder, limitsWork: true)
     }
 
     private static func start(from parameters: Parameters, now: WallTime) throws -> StartPosition? {
@@ -69,9 +69,8 @@ struct RecordQuery {
     func resolve(
         from defaultStart: StartPosition = .earliest, completion: @escaping (RecordSelection) throws -> Void
     ) throws {
-        if let cursor {
-            let selection = try RecordSelection(cursor: cursor, of: partitions.topic, for: call)
-            resume(selection, completion: completion)
+        if let selection = try paging.selection(of: partitions.topic) {
+            Self.resume(selection, call: call, completion: completion)
         } else {
             RecordSelection.resolve(
                 partitions, from: start ?? defaultStart, until: end, isolationLevel: isolationLevel,
@@ -81,7 +80,9 @@ struct RecordQuery {
 
     /// Checks that the topic of an earlier selection still exists. In a new topic of that name its offsets mean
     /// nothing.
-    func resume(_ selection: RecordSelection, completion: @escaping (RecordSelection) throws -> Void) {
+    static func resume(
+        _ selection: RecordSelection, call: APICall, completion: @escaping (RecordSelection) throws -> Void
+    ) {
         let found = call.onSuccess { (_: [TopicPartition]) in
             guard call.client.metadata.topics[selection.topic]?.id == selection.topicID else {
                 throw Problem(.gone, detail: "the position is of another topic, or of a deleted one with this name")
@@ -125,26 +126,6 @@ struct RecordQuery {
 
     /// Returns the members of a response that say what a search has covered, and where it continues.
     func progress(_ coverage: RecordSearch.Coverage) -> JSON {
-        JSON(members: ["cursor": coverage.rest.nextCursor(for: call), "coverage": coverage.json])
-    }
-}
-
-extension RecordSelection {
-    private static let cursorLifetime = Interval.seconds(24 * 3_600)
-
-    /// Reads a cursor. It grants no permission: the records are fetched as the user who presents it.
-    init(cursor: String, of topic: String, for call: APICall) throws {
-        guard let signed = call.caller.signer.verify(cursor, for: .cursor, now: call.wallTime),
-            let selection = RecordSelection.decode(signed.content, topic: topic)
-        else { throw Problem(.badRequest, detail: "the cursor is not valid, or has expired") }
-        self = selection
-    }
-
-    /// Returns the cursor for the next request, or null if nothing is left to read.
-    func nextCursor(for call: APICall) -> JSON { ranges.isEmpty ? .null : cursor(for: call) }
-
-    func cursor(for call: APICall) -> JSON {
-        let content = encoded(at: call.caller.image.formatLevel)
-        return .string(call.caller.signer.sign(content, for: .cursor, until: call.wallTime + Self.cursorLifetime))
+        JSON(members: ["cursor": paging.nextCursor(at: coverage.rest), "coverage": coverage.json])
     }
 }

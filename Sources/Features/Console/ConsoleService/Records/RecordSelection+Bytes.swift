@@ -3,7 +3,7 @@ import MartletKafkaClientCore
 import MartletMetadata
 import MartletTopicRecords
 
-/// The content of a cursor, and of the id of an event.
+/// The position in a cursor, and the content of the id of an event.
 ///
 ///     version                      1 byte
 ///     has leader epochs            1 byte

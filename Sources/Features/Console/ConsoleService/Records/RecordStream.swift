@@ -71,7 +71,7 @@ final class RecordStream {
             let selection = RecordSelection.decode(bytes, topic: call[path: "topic"]),
             !selection.ranges.isEmpty, selection.unavailable.isEmpty
         else { throw Problem(.badRequest, detail: "Last-Event-ID is not the id of an event") }
-        query.resume(selection, completion: start)
+        RecordQuery.resume(selection, call: call, completion: start)
     }
 
     private init(_ call: APICall, query: RecordQuery, from selection: RecordSelection) {

@@ -43,6 +43,11 @@ struct Parameters {
         self.isQuery = isQuery
     }
 
+    /// The parameters in a form that is the same for requests that mean the same: by name, and without flags that are false.
+    var canonicalMembers: [JSON.Member] {
+        members.filter { $0.value != .bool(false) }.sorted { $0.name < $1.name }
+    }
+
     /// Throws the error for a required parameter, as in `try text(name) ?? missing(name)`.
     func missing<Value>(_ name: String) throws -> Value { throw Problem(.badRequest, detail: "'\(name)' is missing") }
 
