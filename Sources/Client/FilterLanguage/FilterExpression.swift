@@ -7,6 +7,10 @@ package struct FilterExpression {
     /// The longest expression, in bytes of UTF-8.
     package static let maximumBytes = 4_096
 
+    /// The expression as it was written.
+    package let text: String
+    /// Whether the expression looks at the record's timestamp.
+    package let usesTimestamp: Bool
     /// Whether the expression looks at the key, which then has to be decoded.
     package let usesKey: Bool
     /// Whether the expression looks at the value, which then has to be decoded.
@@ -29,9 +33,11 @@ package struct FilterExpression {
         }
         var parser = Parser(tokens: try Lexer.tokens(of: text), now: now)
         root = try parser.parseWhole()
+        self.text = text
         fields = parser.fields
         literals = parser.literals
         testsPresence = parser.testsPresence
+        usesTimestamp = parser.usedVariables.contains(.timestamp) || parser.usedVariables.contains(.timestampMs)
         usesKey = parser.usedVariables.contains(.key) || parser.usedVariables.contains(.keyAsText)
         usesValue = parser.usedVariables.contains(.value) || parser.usedVariables.contains(.valueAsText)
     }

@@ -12,7 +12,7 @@ public enum AcknowledgeType: Int8, Sendable {
 }
 
 /// The headers of a dead letter (KIP-1191). Their values are text.
-public enum DeadLetterHeader: String, Sendable {
+public enum DeadLetterHeader: String, CaseIterable, Sendable {
     case topic = "__dlq.errors.topic"
     case partition = "__dlq.errors.partition"
     case offset = "__dlq.errors.offset"

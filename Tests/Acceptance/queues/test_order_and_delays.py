@@ -551,7 +551,7 @@ def test_a_redrive_in_place_of_many_records_that_died_twice(broker, queue):
         acknowledge(broker, reject=take(broker, 40))
         wait_until(lambda: len(queue.letters()) == deaths)  # noqa: B023
         queue.await_end()
-        assert redrive(queue, "--in-place", "--again", "--execute")[0] == deaths
+        assert redrive(queue, "--in-place", "--again", "--execute")[0] == 40
     acknowledge(broker, accept=take(broker, 40))
     queue.await_end()
 

@@ -12,12 +12,25 @@ from confluent_kafka.admin import AdminClient, NewPartitions
 from testkit import http_api, queues
 from testkit.cli import martlet, run
 from testkit.http_api import Api, column, refusal
-from testkit.queues import NO_COPY, QUICK_CLEANING, acknowledge, numbers, recreate, redrive, reject, state, take
+from testkit.queues import (
+    NO_COPY,
+    ORDERED,
+    QUICK_CLEANING,
+    acknowledge,
+    now_ms,
+    numbers,
+    recreate,
+    redrive,
+    reject,
+    state,
+    take,
+)
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 nightly = pytest.mark.nightly
 ROUTE = "/groups/workers/redrive"
+BLOCKING = "martlet.share.order.on.dead=block"
 
 
 @pytest.fixture
@@ -166,13 +179,80 @@ def test_a_letter_that_cannot_be_judged_is_reported_and_stays(broker, queue):
     assert send(broker) == 1
 
 
-def test_a_negated_filter_does_not_select_a_letter_whose_record_it_cannot_see(broker, queue):
+@pytest.mark.parametrize("copies", ["true", "false"])
+def test_conditions_apply_to_the_job_as_it_was_written(broker, queue, copies):
+    queue.set(f"errors.deadletterqueue.copy.record.enable={copies}")
+    hour_ago = now_ms() - 3_600_000
+    queue.add(["accepted"])
+    acknowledge(broker, accept=take(broker, 1))
+    queue.add(['{"paid": true}'], key="ann", headers={"charged": "yes"}, timestamp=hour_ago)
+    queue.add(['{"open": true}'] * 2)
+    reject(queue, 3)
+    expected = [
+        ({"filter": "not has(paid)"}, 2),
+        ({"filter": "not has(headers.charged)"}, 2),
+        ({"filter": f"timestamp == {hour_ago}"}, 1),
+        ({"filter": "offset == 3"}, 1),
+        ({"filter": 'headers["__dlq.errors.offset"] == 1'}, 1),
+        ({"header": ["__dlq.errors.offset=2"]}, 1),
+        ({"header": ["charged"]}, 1),
+        ({"key": "ann"}, 1),
+        ({"text": "open"}, 2),
+        ({"text": "errors"}, 0),
+    ]
+    assert [(conditions, send(broker, dryRun=True, **conditions)) for conditions, _ in expected] == expected
+    assert redrive(queue, "--filter", "not has(headers.charged)", "--execute") == (2, 0, [])
+    assert column(take(broker, 2), "value") == ['{"open": true}'] * 2
+
+    queue.call("topic", "trim", "jobs", "--before-offset", "2", "--yes")
+    step = Api(broker).post(ROUTE, filter=f"not (timestamp == {hour_ago})")
+    assert (step["count"], step["unjudged"]["count"], len(step["gone"])) == (
+        (0, 1, 0) if copies == "true" else (0, 0, 1)
+    )
+
+
+@nightly
+def test_a_costly_filter_judges_each_original_once(broker, queue):
+    """The filter takes so long that a step leaves some of its letters to the next."""
     queue.set(NO_COPY)
-    queue.add(['{"paid": true}'])
-    reject(queue, 1)
-    step = Api(broker).post(ROUTE, filter="not has(paid)")
-    assert (step["count"], step["withoutCopy"]) == (0, 1)
-    assert Api(broker).post(ROUTE, filter='headers["__dlq.errors.offset"] == 0')["count"] == 1
+    queue.add([json.dumps({"job": job, "items": list(range(20_000))}) for job in range(100)])
+    reject(queue, 100)
+    condition = "job % 2 == 0 or items.exists(a, items.exists(b, a + b < 0))"
+    steps = list(Api(broker).steps("POST", ROUTE, filter=condition, again=True))
+    assert sum(column(column(steps, "unjudged"), "count")) == 50
+    died = [int(dict(letter["headers"])["__dlq.errors.offset"]) for letter in queue.letters()]
+    assert [json.loads(record["value"])["job"] for record in sent_back(broker)] == [job for job in died if job % 2 == 0]
+
+
+@pytest.mark.parametrize("copies", ["true", "false"])
+def test_a_job_with_two_letters_is_sent_once(broker, queue, copies):
+    queue.set(f"errors.deadletterqueue.copy.record.enable={copies}")
+    queue.add(range(2))
+    reject(queue, 2)
+    repeated = [{name: letter[name] for name in ("key", "value", "headers")} for letter in queue.letters()]
+    http_api.send(queue.producer, "dlq.jobs", repeated)
+    assert send(broker, dryRun=True) == 2
+    assert send(broker, letters=["dlq.jobs-0@2"]) == 1
+    assert redrive(queue, "--execute") == (1, 0, [])
+    assert redrive(queue) == (0, 0, [])
+    assert numbers(sent_back(broker)) == [0, 1]
+
+
+def test_a_blocking_queue_uses_the_copies_of_deleted_jobs(broker, queue):
+    queue.set(ORDERED, BLOCKING)
+    queue.add([0], key="ann")
+    queue.add([1, 2])
+    acknowledge(broker, reject=take(broker, 3))
+    wait_until(lambda: state(queue)["dead"] == 3)
+    queue.call("topic", "trim", "jobs", "--before-offset", "2", "--yes")
+    assert redrive(queue, "--in-place") == (1, 0, ["jobs-0@0", "jobs-0@1"])
+    for is_dry_run in True, False:
+        step = Api(broker).post(ROUTE, dryRun=is_dry_run)
+        assert (step["count"], step["written"], step["gone"]) == (2, 1, ["jobs-0@0"])
+    assert sorted(column(take(broker, 2), "offset", "value")) == [(2, "2"), (3, "1")]
+    queue.call("group", "skip", "workers", "jobs-0@0")
+    assert redrive(queue, "--again", "--record", "jobs-0@0", "--execute") == (1, 0, [])
+    assert column(take(broker, 1), "key", "value") == [("ann", "0")]
 
 
 @nightly

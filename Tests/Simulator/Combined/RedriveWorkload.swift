@@ -26,12 +26,7 @@ final class RedriveWorkload {
         self.driver = driver
         generator = SeededGenerator(seed: seed)
         let copiesRecords = generator.chance(0.5)
-        // Only a letter with a copy has the key.
-        if copiesRecords {
-            filters = Job.keys.map(JobFilter.key)
-        } else {
-            filters = (0..<Job.partitionCount(of: Job.topic)).map(JobFilter.partition)
-        }
+        filters = Job.keys.map(JobFilter.key) + (0..<Job.partitionCount(of: Job.topic)).map(JobFilter.partition)
         let topics = [
             (Job.topic, ("max.message.bytes", "\(Job.maxMessageBytes)")),
             (Job.deadLetterTopic, ("errors.deadletterqueue.group.enable", "true")),
@@ -95,9 +90,9 @@ final class RedriveWorkload {
         let after = try count()
         guard before.letters == after.letters else { throw NotYet("more records have died") }
         let written = after.copies.values.sum { $0 } - before.copies.values.sum { $0 }
-        let tooLarge = after.letters.filter { $0.key.isLarge && filter.matches($0.key) }.values.sum { $0 }
+        let tooLarge = after.deadRecords.filter { $0.key.isLarge && filter.matches($0.key) }.values.sum { $0 }
         guard plan.sent == written, run.sent == written, rest.sent == 0,
-            [plan, run, rest].allSatisfy({ $0.refused.count == tooLarge && $0.gone.isEmpty })
+            [plan, run, rest].allSatisfy({ Set($0.refused.map(\.record)).count == tooLarge && $0.gone.isEmpty })
         else {
             throw ModelFailure(
                 "redrive: \(written) written, \(tooLarge) too large; plan \(plan), run \(run), rest \(rest)")
@@ -106,11 +101,12 @@ final class RedriveWorkload {
         let doubtful = history.change { $0.doubtfulSteps }
         for job in Set(after.letters.keys).union(after.copies.keys) {
             let letters = job.isLarge ? 0 : after.letters[job, default: 0]
+            let deadRecords = job.isLarge ? 0 : after.deadRecords[job, default: 0]
             let copies = after.copies[job, default: 0]
             let chances = 1 + doubtful.count { $0.filter.matches(job) }
             let isRight =
                 filter.matches(job)
-                ? (letters...letters * chances).contains(copies) : copies == before.copies[job, default: 0]
+                ? (deadRecords...letters * chances).contains(copies) : copies == before.copies[job, default: 0]
             guard isRight else {
                 throw ModelFailure("redrive: \(job) has \(letters) letters, and was sent \(copies) times")
             }
@@ -146,21 +142,24 @@ final class RedriveWorkload {
         try site.client.checkIsAtEnd(shareGroup: Job.group, of: Job.partitions(of: Job.topic))
     }
 
-    /// How many letters each job has, and how often it was sent back.
-    private func count() throws -> (letters: [Job: Int], copies: [Job: Int]) {
+    /// How many records of each job have died, how many letters these have, and how often the job was sent back.
+    private func count() throws -> (deadRecords: [Job: Int], letters: [Job: Int], copies: [Job: Int]) {
         let deadLetters = try site.client.readDeadLetters(in: Job.partitions(of: Job.deadLetterTopic))
         let lettersByPlace = Dictionary(deadLetters.map { ($0.job, 1) }, uniquingKeysWith: +)
         let rows = try site.client.readRecords(in: Job.partitions(of: Job.topic)) { record, partition in
             (place: "\(partition)@\(record.offset)", job: Job(record), isCopy: record.headers.count > 0)
         }
+        var deadRecords: [Job: Int] = [:]
         var letters: [Job: Int] = [:]
         var copies: [Job: Int] = [:]
         for row in rows {
             guard let job = row.job else { throw ModelFailure("redrive: nobody wrote the record at \(row.place)") }
             if row.isCopy { copies[job, default: 0] += 1 }
-            if let count = lettersByPlace[row.place] { letters[job, default: 0] += count }
+            guard let count = lettersByPlace[row.place] else { continue }
+            deadRecords[job, default: 0] += 1
+            letters[job, default: 0] += count
         }
-        return (letters, copies)
+        return (deadRecords, letters, copies)
     }
 }
 

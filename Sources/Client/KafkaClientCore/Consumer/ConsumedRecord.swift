@@ -28,4 +28,11 @@ extension ConsumedRecord {
             leaderEpoch: header.partitionLeaderEpoch, key: record.key, value: record.value, headers: record.headers,
             isAborted: isAborted)
     }
+
+    /// Makes a record that is in no batch.
+    package init(_ record: RecordView, offset: Int64, timestamp: Int64) {
+        self.init(
+            offset: offset, timestamp: timestamp, timestampType: .createTime, leaderEpoch: -1, key: record.key,
+            value: record.value, headers: record.headers, isAborted: false)
+    }
 }

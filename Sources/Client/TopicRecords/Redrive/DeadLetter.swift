@@ -6,22 +6,37 @@ import MartletRecords
 /// A dead letter (KIP-1191), and what has become of it in one step of a redrive.
 struct DeadLetter {
     enum State {
-        /// The letter has no copy, and its original has not been read yet.
+        /// The original has to be read.
         case needsOriginal
-        /// - Parameter redrives: how often the record was sent back before.
-        case ready(ProducerRecord, redrives: Int)
-        case sent
-        /// The record was sent back too often.
+        /// All that can be known of the job has been read.
+        case undecided
+        /// The job does not meet the conditions.
+        case mismatched
+        /// The conditions cannot be applied to the job.
+        case unjudged(reason: String)
+        /// Another letter of the job stands for it.
+        case duplicate
+        /// The job was written back too often.
         case looping
-        /// In a group whose dead records block their keys, this one no longer does. It was skipped or delivered again.
+        /// In a group whose dead records block their keys, this one does not.
         case resolved
-        /// The original is no longer in its topic, or the group does not read that topic.
+        /// The original is needed and is no longer in its topic, or the group does not read that topic.
         case gone
+        case toWrite(ProducerRecord)
+        case toRedeliver(DeadRecordAction)
+        case written
+        case redelivered
         case failed(ClientError)
     }
 
-    /// On a record that was sent back: how often.
-    private static let countHeader = "__martlet.redrive.count"
+    /// What the source topic has at the job's offset.
+    enum Original {
+        /// Nothing was read there.
+        case unseen
+        case found
+        /// The topic was made anew, or its log was truncated and has grown again.
+        case replaced
+    }
 
     /// Where the letter is.
     let partition: TopicPartition
@@ -29,6 +44,7 @@ struct DeadLetter {
     /// Where its record was.
     let source: TopicPartition
     let sourceOffset: Int64
+    let jobID: JobID
     var state = State.needsOriginal
     /// When the letter was written, in milliseconds since 1970.
     let timestamp: Int64
@@ -36,10 +52,12 @@ struct DeadLetter {
     let message: String
     /// How often the record was delivered.
     let attempts: Int?
-    /// The timestamp of its record, once that has been read from its topic.
-    private(set) var originalTimestamp: Int64?
-    /// The letter's copy, while the original has to be compared with it.
-    private var copy: ProducerRecord?
+    let hasCopy: Bool
+    /// The original if it was found, or else the letter's copy; nil without both.
+    private(set) var job: DeadJob?
+    private(set) var original = Original.unseen
+    /// The values of the letter's own headers.
+    private let facts: [DeadLetterHeader: String]
     /// The fields of the header that Martlet gives each letter without a copy: the topic's id and, if the broker has read the
     /// record, its timestamp and the CRC-32C of its key and of its value.
     private let identity: [Substring]
@@ -60,14 +78,30 @@ struct DeadLetter {
         else { return nil }
         self.partition = partition
         self.sourceOffset = sourceOffset
+        self.facts = facts
         offset = letter.offset
         timestamp = letter.timestamp
         message = FailureReason.shortened(facts[.message] ?? "")
         attempts = facts[.deliveryCount].flatMap { Int($0) }
         source = TopicPartition(topic: topic, partition: sourcePartition)
+        jobID = JobID(partition: source, offset: sourceOffset, checksum: Self.checksumOfJob(in: letter))
         identity = facts[.topicID]?.split(separator: "/") ?? []
         let hasContent = letter.key != nil || letter.value != nil || letter.headers.count > facts.count
-        if identity.isEmpty, hasContent || groupCopiesRecords { adopt(letter) }
+        hasCopy = identity.isEmpty && (hasContent || groupCopiesRecords)
+        if hasCopy {
+            job = DeadJob(letter, timestamp: nil)
+            state = .undecided
+        }
+    }
+
+    /// Covers all of a letter that does not change from one death of its job to the next.
+    private static func checksumOfJob(in letter: ConsumedRecord) -> UInt32 {
+        var parts = [letter.key, letter.value]
+        for header in letter.headers {
+            let name = DeadLetterHeader(key: header.key)
+            if name == nil || name == .topicID { parts += [header.key, header.value] }
+        }
+        return parts.compactMap(\.self).reduce(0) { CRC32C.extending($0, with: $1) }
     }
 
     /// The record's place, like `topic-0@17`.
@@ -75,66 +109,52 @@ struct DeadLetter {
 
     var reason: DeadLetterReason { DeadLetterReason(message: message) }
 
-    /// What is to be sent; nil unless the letter is ready.
-    var record: ProducerRecord? {
-        if case .ready(let record, _) = state { record } else { nil }
-    }
-
     var needsOriginal: Bool {
         if case .needsOriginal = state { true } else { false }
     }
 
+    var isUndecided: Bool {
+        if case .undecided = state { true } else { false }
+    }
+
+    var isToBeSent: Bool { recordToWrite != nil || actionInPlace != nil }
+
+    var recordToWrite: ProducerRecord? {
+        if case .toWrite(let record) = state { record } else { nil }
+    }
+
+    var actionInPlace: DeadRecordAction? {
+        if case .toRedeliver(let action) = state { action } else { nil }
+    }
+
     var isSent: Bool {
-        if case .sent = state { true } else { false }
+        switch state {
+        case .written, .redelivered: true
+        default: false
+        }
     }
 
-    /// Has the original read although the letter has a copy, since a redrive in place delivers whatever has its offset.
-    mutating func requireOriginal() {
-        copy = record
-        state = .needsOriginal
+    /// Returns those of the letter's own headers that have one of these names.
+    func headers(named names: [DeadLetterHeader]) -> [RecordHeader] {
+        names.compactMap { name in facts[name].map { RecordHeader(key: name.rawValue, value: Array($0.utf8)) } }
     }
 
-    /// Takes the record that is at `sourceOffset` now, if it is the one that died. It is another one if the topic was made
-    /// anew, or if its log was truncated and has grown again.
-    mutating func adopt(original: ConsumedRecord, topicID: UUID) {
+    /// Takes the record that is at `sourceOffset` now for the job, if it is the one that died.
+    mutating func adopt(original record: ConsumedRecord, topicID: UUID) {
         func checksum(_ bytes: UnsafeRawBufferPointer?) -> UInt32 { bytes.map { CRC32C.of($0) } ?? 0 }
         let found: [Substring] = [
-            "\(topicID)", "\(original.timestamp)", "\(checksum(original.key))", "\(checksum(original.value))",
+            "\(topicID)", "\(record.timestamp)", "\(checksum(record.key))", "\(checksum(record.value))",
         ]
         let isSame =
-            if let copy {
-                copy.key == original.key.map(Array.init) && copy.value == original.value.map(Array.init)
+            if let copy = job {
+                copy.key == record.key.map(Array.init) && copy.value == record.value.map(Array.init)
             } else if identity.isEmpty {
-                original.timestamp <= timestamp
+                record.timestamp <= timestamp
             } else {
                 found.starts(with: identity)
             }
-        guard isSame else { return }
-        originalTimestamp = original.timestamp
-        adopt(original)
-    }
-
-    /// Directs a record with a key to the partition that it came from. Its producer may have another partitioner than
-    /// this client, which would then separate it from the other records of its key.
-    mutating func keepPartitionOfKey() {
-        guard case .ready(var record, let redrives) = state, record.key != nil else { return }
-        record.partition = source.partition
-        state = .ready(record, redrives: redrives)
-    }
-
-    private mutating func adopt(_ content: ConsumedRecord) {
-        var headers = content.headers.filter { DeadLetterHeader(key: $0.key) == nil }.map {
-            RecordHeader(key: Array($0.key), value: $0.value.map(Array.init))
-        }
-        var redrives = 0
-        if let index = headers.firstIndex(where: { $0.key.elementsEqual(Self.countHeader.utf8) }) {
-            let count = headers.remove(at: index).value ?? []
-            redrives = Int(UInt32(String(decoding: count, as: UTF8.self)) ?? 0)
-        }
-        headers.append(RecordHeader(key: Self.countHeader, value: Array("\(redrives + 1)".utf8)))
-        let record = ProducerRecord(
-            topic: source.topic, key: content.key.map(Array.init), value: content.value.map(Array.init),
-            headers: headers)
-        state = .ready(record, redrives: redrives)
+        if isSame { job = DeadJob(record, timestamp: record.timestamp) }
+        original = isSame ? .found : .replaced
+        state = .undecided
     }
 }

@@ -5,7 +5,7 @@ import MartletKafkaConnections
 import MartletKafkaProtocol
 import MartletRuntime
 
-/// Reads the records of dead letters that have no copy. Each such letter becomes ready, gone or failed.
+/// Reads the originals of the dead letters that need them. Each such letter becomes undecided or failed.
 final class OriginalReader {
     /// Records that are further apart are read by separate fetches.
     private static let span: Int64 = 1_000
@@ -28,7 +28,7 @@ final class OriginalReader {
     }
 
     func readNext() {
-        resolve(as: .gone) {
+        resolve(as: .undecided) {
             cluster.partition($0.source) == nil || logs[$0.source]?.contains($0.sourceOffset) == false
         }
         guard let first = letters.filter(\.needsOriginal).min(by: { $0.sourceOffset < $1.sourceOffset }) else {
@@ -62,7 +62,7 @@ final class OriginalReader {
             client.loop.cancel(timer)
             let isComplete = reader.take()?.rest.isEmpty ?? false
             switch result {
-            case .success where isComplete: resolve(as: .gone, where: isNear)
+            case .success where isComplete: resolve(as: .undecided, where: isNear)
             case .success: resolve(as: .failed(.stalled(first.source))) { $0.source == first.source }
             case .failure(let error) where error.code == .broker(.corruptMessage):
                 // The records behind the damage may be whole. The next read begins at the next open letter.

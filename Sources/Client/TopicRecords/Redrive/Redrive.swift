@@ -14,16 +14,17 @@ import MartletTextFormats
 package final class Redrive {
     /// What has become of the chosen letters. Records are named like `topic-0@17`. All that were not sent stay for later runs.
     package struct Tally: JSONRepresentable, Sendable {
+        /// A job counts once, however many letters it has.
         package var sent = 0
+        /// Those of `sent` that were written to their topics. The others were delivered in place.
+        package var written = 0
         /// They were sent back too often.
         package var looping = 0
-        /// They no longer block their keys, in a group whose dead records do.
+        /// They do not block their keys, in a group whose dead records do.
         package var resolved = 0
-        /// The filter has left them out, and could not see their keys and values, because their letters have no copies.
-        package var withoutCopy = 0
-        /// The filter could not judge their letters. The position is in the dead-letter topic.
+        /// The filter could not judge their jobs. The position is in the dead-letter topic.
         package var unjudged = UnjudgedRecords()
-        /// They have no copy and are not in their topics, or the group does not read their topics.
+        /// Their originals are needed and are not in their topics, or the group does not read their topics.
         package var gone: [String] = []
         /// They cannot be read or written for a reason that lasts, such as their size or the user's permissions.
         package var refused: [(record: String, reason: String)] = []
@@ -34,9 +35,9 @@ package final class Redrive {
 
         package mutating func add(_ step: Tally) {
             sent += step.sent
+            written += step.written
             looping += step.looping
             resolved += step.resolved
-            withoutCopy += step.withoutCopy
             unjudged.add(step.unjudged)
             gone += step.gone
             refused += step.refused
@@ -47,7 +48,7 @@ package final class Redrive {
             let refusals = refused.map { JSON(members: ["record": .string($0.record), "reason": .string($0.reason)]) }
             return JSON(members: [
                 "count": .integer(sent), "looping": .integer(looping), "gone": .strings(gone),
-                "refused": .array(refusals), "resolved": .integer(resolved), "withoutCopy": .integer(withoutCopy),
+                "refused": .array(refusals), "resolved": .integer(resolved), "written": .integer(written),
                 "unjudged": unjudged.json,
             ])
         }
@@ -60,14 +61,13 @@ package final class Redrive {
     private let client: Client
     private let source: DeadLetterSource
     private let options: RedriveOptions
+    private let sentJobs = SentJobs()
     /// The progress after the last step. Only a dry run continues from it.
     private var offsets: [TopicPartition: GroupOffset]
 
     private init(source: DeadLetterSource, options: RedriveOptions, client: Client) {
         self.source = source
         offsets = source.offsets
-        var options = options
-        if source.group.blockingOffsets != nil { options.isInPlace = true }
         self.options = options
         self.client = client
         rest = source.letters
@@ -78,7 +78,8 @@ package final class Redrive {
     /// The offsets of the dead-letter topic when the redrive was opened.
     private var logs: OffsetRanges { source.letters.ranges }
 
-    package var isInPlace: Bool { options.isInPlace }
+    /// Whether jobs whose originals exist are delivered in place.
+    package var prefersInPlace: Bool { options.prefersInPlace(in: group) }
 
     /// For a producer that takes whatever the topic has taken before.
     package static var producing: ProducerConfiguration {
@@ -122,7 +123,7 @@ package final class Redrive {
 
     /// What a dry run has to say beside its counts.
     package func findWarnings(completion: @escaping AdminCompletion<[String]>) {
-        let groups = isInPlace ? [group.progressGroup, group.name] : [group.progressGroup]
+        let groups = prefersInPlace ? [group.progressGroup, group.name] : [group.progressGroup]
         checkPermission(on: groups[...], warnings: [repetitionWarning].compactMap(\.self), completion: completion)
     }
 
@@ -138,9 +139,10 @@ package final class Redrive {
         RefusalForecast.mayCommit(to: name, client: client, completion: checked)
     }
 
-    /// The other groups with a position in the group's topics, as far as the user may see them. They get the records too.
+    /// The other groups with a position in the group's topics, as far as the user may see them. They get the records that
+    /// are written, so there are none if the options rule that out.
     package func findOtherReaders(completion: @escaping AdminCompletion<[String]>) {
-        guard !isInPlace else { return completion(.success([])) }
+        guard !options.isInPlace else { return completion(.success([])) }
         let summarized = orFail(completion) { [topics = group.topics] (groups: PartialList<GroupSummary>) in
             completion(
                 groups.problems.first.map(Result.failure)
@@ -178,12 +180,11 @@ package final class Redrive {
         mode: RedriveStep.Mode, progress: [TopicPartition: GroupOffset], completion: @escaping (Tally) -> Void
     ) {
         let step = RedriveStep(
-            mode: mode, group: group, options: options, logs: source.letters, offsets: progress, client: client)
+            mode: mode, group: group, options: options, logs: source.letters, offsets: progress, sentJobs: sentJobs,
+            client: client)
         step.run(reading: rest) { [self] result in
             var tally = Tally()
             for letter in step.letters { tally.count(letter) }
-            tally.withoutCopy = step.unmatchedWithoutCopy
-            tally.unjudged = step.unjudged
             switch result {
             case .failure(let error): tally.fail(with: error)
             case .success(let unread):
@@ -198,7 +199,12 @@ package final class Redrive {
 extension Redrive.Tally {
     fileprivate mutating func count(_ letter: DeadLetter) {
         switch letter.state {
-        case .sent: sent += 1
+        case .redelivered: sent += 1
+        case .written:
+            sent += 1
+            written += 1
+        case .unjudged(let reason):
+            unjudged.add(UnjudgedRecords.Record(partition: letter.partition, offset: letter.offset, reason: reason))
         case .looping: looping += 1
         case .resolved: resolved += 1
         case .gone: gone.append(letter.name)
@@ -207,7 +213,7 @@ extension Redrive.Tally {
             refused.append((letter.name, error.message))
         case .failed(let error) where error.isRetriable || error.isInDoubt: fail(with: error)
         case .failed(let error): refused.append((letter.name, error.message))
-        case .needsOriginal, .ready: break
+        case .needsOriginal, .undecided, .mismatched, .duplicate, .toWrite, .toRedeliver: break
         }
     }
 

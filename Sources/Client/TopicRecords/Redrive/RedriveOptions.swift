@@ -4,7 +4,7 @@ import MartletKafkaMessages
 
 /// Which dead letters a redrive sends back, and how many at a time.
 package struct RedriveOptions {
-    /// Chooses among the letters. It does not see their originals.
+    /// Chooses among the jobs, as `JobConditions` describes.
     package var filter = RecordFilter()
     /// Only letters that were written at these times, in milliseconds since 1970.
     package var times = Int64.min..<Int64.max
@@ -16,8 +16,8 @@ package struct RedriveOptions {
     package var letterTopicID: UUID?
     /// Only the letters with this reason.
     package var reason: DeadLetterReason?
-    /// Whether the group gets the originals again, instead of copies at the end of their topics. It is always so for a
-    /// group whose dead records block their keys.
+    /// Whether the group gets the originals again, instead of copies at the end of their topics. A group whose dead
+    /// records block their keys gets them even without this, as far as they still exist.
     package var isInPlace = false
     /// A record that was written back so often stays dead.
     package var maximumRedrives = 3
@@ -27,6 +27,9 @@ package struct RedriveOptions {
     package var lettersPerStep = 1_000
 
     package init() {}
+
+    /// Whether jobs whose originals exist are delivered in place.
+    func prefersInPlace(in group: RedrivenGroup) -> Bool { isInPlace || group.blocksKeys }
 
     /// Whether the letter has one of the chosen times, records and places, and the chosen reason.
     func selects(_ letter: DeadLetter) -> Bool {
@@ -54,5 +57,6 @@ struct RedrivenGroup {
     /// The offsets of the dead records that block their keys; nil for a group that lets such keys go on.
     let blockingOffsets: [TopicPartition: Set<Int64>]?
 
+    var blocksKeys: Bool { blockingOffsets != nil }
     var progressGroup: String { redriveProgressGroup(of: name) }
 }

@@ -20,6 +20,14 @@ package struct RecordConditions {
         self.headers = headers
     }
 
+    /// Whether every record meets the conditions, because there are none.
+    var isEmpty: Bool { !comparesContents && headers.isEmpty && expression == nil && offsets == nil }
+
+    /// Whether a condition asks for a header by this name.
+    func namesHeader(_ name: String) -> Bool {
+        headers.contains { $0 == name || $0.hasPrefix("\(name)=") } || expression?.text.contains(name) == true
+    }
+
     /// Whether keys or values are compared, and so may have to be decoded.
     package var comparesContents: Bool {
         key != nil || text != nil || !fields.isEmpty || expression?.usesKey == true || expression?.usesValue == true

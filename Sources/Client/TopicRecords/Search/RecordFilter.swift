@@ -40,6 +40,7 @@ package final class RecordFilter {
     private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
     package let decoder: RecordDecoder
+    let conditions: RecordConditions
     /// The records that `matches` could not judge.
     package private(set) var unjudged = UnjudgedRecords()
     /// Is called with the first of `unjudged`.
@@ -68,6 +69,7 @@ package final class RecordFilter {
         limitsWork: Bool = false
     ) {
         self.decoder = decoder
+        self.conditions = conditions
         key = conditions.key.map(Needle.init(bytes:))
         encodedKey = conditions.key.flatMap { decoder.formats.key?.encode(text: $0) }.map(Needle.init(bytes:))
         keyAsJSON = conditions.key.flatMap { try? JSON($0) }?.comparableText
@@ -92,8 +94,6 @@ package final class RecordFilter {
         guard hasComparedRecord else { return [] }
         return unseenFields.map(\.field) + (evaluator?.missingFields ?? [])
     }
-
-    var expressionUsesKeyOrValue: Bool { evaluator?.usesKey == true || evaluator?.usesValue == true }
 
     /// Whether the expression may have taken more than a few milliseconds for the last record.
     var wasCostly: Bool { evaluator?.wasCostly == true }

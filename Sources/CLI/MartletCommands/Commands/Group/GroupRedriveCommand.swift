@@ -18,11 +18,11 @@ struct GroupRedriveCommand: ParsableCommand {
 
                 With --in-place it writes nothing, and only this group gets the record again. The original must still exist.
 
-                With martlet.share.order.on.dead=block, a redrive is always in place. It leaves out the records that no longer \
-                block their keys; --again includes them.
+                With martlet.share.order.on.dead=block, a record is delivered in place whenever its original exists. A record \
+                with a key is sent only in place, and only while it blocks that key; --again lifts both limits.
 
                 It remembers which letters it has sent in the group GROUP.redrive, and later runs leave exactly those out. A record \
-                that its topic refuses is reported, and stays for a later run. Filters look at the dead letter, not at the original.
+                that its topic refuses is reported, and stays for a later run. Filters look at the record as it was written.
                 """,
             examples: [
                 Example("see what would be sent", "martlet group redrive mailers"),
@@ -107,7 +107,7 @@ struct GroupRedriveCommand: ParsableCommand {
         }
         if !readers.isEmpty {
             let names = readers.joined(separator: ", ")
-            warnings.append("without --in-place, these groups get the records too: \(names)")
+            warnings.append("without --in-place, these groups get the written records too: \(names)")
         }
         for warning in warnings {
             if execute {
@@ -152,11 +152,13 @@ struct GroupRedriveCommand: ParsableCommand {
             text +=
                 "left out, because they no longer block their keys (see --again): \(counted(total.resolved, "record"))\n"
         }
-        if total.withoutCopy > 0, !filters.isEmpty {
-            text += "the filters cannot see \(counted(total.withoutCopy, "record")) without a copy (see --record)\n"
-        }
         let verb = execute ? "sent" : "would send"
-        let manner = redrive.isInPlace ? ", in place" : ""
+        let manner =
+            switch (redrive.prefersInPlace, total.written) {
+            case (false, _): ""
+            case (true, 0): ", in place"
+            case (true, let written): ", in place except for \(written) whose originals are gone"
+            }
         text += "\(verb) \(counted(total.sent, "record")) back from \(redrive.rest.topic)\(manner)\n"
         session.write(
             output.choose(
@@ -165,13 +167,13 @@ struct GroupRedriveCommand: ParsableCommand {
                     "group": .string(group), "count": .integer(total.sent), "looping": .integer(total.looping),
                     "gone": .strings(total.gone), "refused": total.json["refused"] ?? .null,
                     "otherReaders": .strings(otherReaders), "resolved": .integer(total.resolved),
-                    "inPlace": .bool(redrive.isInPlace), "withoutCopy": .integer(total.withoutCopy),
+                    "inPlace": .bool(redrive.prefersInPlace), "written": .integer(total.written),
                     "unjudged": total.unjudged.json,
                 ]))
         total.unjudged.warn()
         if let failure = total.failure { session.report(failure) }
         if !execute, total.sent > 0 {
-            let verb = redrive.isInPlace ? "changed" : "written"
+            let verb = redrive.prefersInPlace ? "changed" : "written"
             session.terminal.writeError("nothing was \(verb); add --execute to do it\n")
         }
         session.finish(hasFailed ? .failure : isComplete ? .success : .interrupted)

@@ -92,7 +92,7 @@ struct RedriveCall {
             if let failure = tally.failure { throw failure }
             let details = JSON(members: [
                 "topic": .string(topic),
-                "inPlace": .bool(redrive.isInPlace),
+                "inPlace": .bool(redrive.prefersInPlace),
                 "otherReaders": .strings(otherReaders),
                 "warnings": .strings(warnings),
                 "missingFields": .strings(filter.missingFields),

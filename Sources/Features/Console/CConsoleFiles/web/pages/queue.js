@@ -146,7 +146,7 @@ export function redriveChange(group) {
       show(
         notice("info", `${format.count(plan.count, "record")} will be sent back${plan.inPlace ? ", in place" : ""}.`),
         plan.resolved > 0 && notice("info", `Left out, because they no longer block their keys: ${format.count(plan.resolved, "record")}`),
-        plan.withoutCopy > 0 && notice("warn", `Left out, because the filters cannot see a record without a copy: ${format.count(plan.withoutCopy, "record")}`),
+        plan.inPlace && plan.written > 0 && notice("info", `Written from their copies instead, because the originals are gone: ${format.count(plan.written, "record")}`),
         plan.unjudged.notice(),
         missingFields(plan.missingFields),
         plan.readers.length > 0 && notice("warn", `These groups get them too: ${plan.readers.join(", ")}`),
@@ -170,12 +170,12 @@ function refusals(refused) {
 }
 
 async function steps(step, signal, show) {
-  const total = { count: 0, looping: 0, resolved: 0, withoutCopy: 0, unjudged: new Unjudged(), gone: [], refused: [], warnings: [], readers: [] };
+  const total = { count: 0, looping: 0, resolved: 0, written: 0, unjudged: new Unjudged(), gone: [], refused: [], warnings: [], readers: [] };
   for await (const page of api.pages(step)) {
     total.count += page.count;
     total.looping += page.looping;
     total.resolved += page.resolved;
-    total.withoutCopy += page.withoutCopy;
+    total.written += page.written;
     total.unjudged.add(page.unjudged);
     total.missingFields = (total.missingFields ?? page.missingFields).filter(name => page.missingFields.includes(name));
     total.inPlace = page.inPlace;
