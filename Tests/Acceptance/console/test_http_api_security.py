@@ -264,6 +264,30 @@ def test_a_redrive_leaves_what_its_user_may_not_send(shared, api, admin, name):
     assert api.basic(name).post(route)["count"] == 2
 
 
+@nightly
+def test_a_skip_changes_nothing_unless_its_user_may_finish_the_letters(shared, api, admin, name):
+    topic = admin.create(f"{name}.jobs")
+    letters = admin.create(f"dlq.{name}", **{"errors.deadletterqueue.group.enable": "true"})
+    settings = ["share.auto.offset.reset=earliest", f"errors.deadletterqueue.topic.name={letters}"]
+    settings += ["martlet.share.order=key", "martlet.share.order.on.dead=block"]
+    client = shared.client("SASL_PLAINTEXT") | {"sasl.mechanism": sasl.SHA256, "sasl.password": PASSWORD}
+    shared.call("config", "set", "--group", name, *settings, client=client)
+    admin.produce(topic, {"key": "ann", "value": "x"})
+    jobs = admin.post(f"/topics/{topic}/jobs", group=name, limit=1, waitMs=20000)["records"]
+    admin.post(f"/topics/{topic}/acknowledgements", reject=column(jobs, "receipt"))
+    wait_until(lambda: admin.get(f"/groups/{name}")["partitions"][0]["share"]["dead"] == 1)
+    grant(admin, name, "read", topic)
+    grant(admin, name, "all", name, type="group")
+    grant(admin, name, "describe", letters)
+    grant(admin, name, "read", f"{name}.redrive", type="group")
+    route, record = f"/groups/{name}/skip", {"topic": topic, "partition": 0, "offset": 0}
+    assert refusal(api.basic(name).post, route, **record) == 403
+    grant(admin, name, "read", letters)
+    # This would get 409 if the first request had skipped the record.
+    api.basic(name).post(route, **record)
+    assert column(admin.get(f"/groups/{name}/dead-letters")["letters"], "retried") == [True]
+
+
 def test_no_operation_is_served_without_a_valid_login(api, admin):
     before = state(admin)
     for caller in (

@@ -166,7 +166,7 @@ def test_a_dead_job_blocks_its_key_until_it_is_redriven_or_skipped(broker, queue
     queue.call("group", "skip", "workers", "jobs-0@1")
     for options in [(), ("--execute",)]:
         result = json.loads(queue.call("group", "redrive", "workers", "--json", *options))
-        assert (result["count"], result["resolved"], result["inPlace"]) == (2, 1, True)
+        assert (result["count"], result["resolved"], result["inPlace"]) == (2, 0, True)
     jobs = take(broker, 3)
     assert sorted(column(jobs, "offset", "deliveryCount")) == [(0, 1), (3, 1), (5, 1)] and offered(broker) == []
     acknowledge(broker, accept=jobs)
@@ -635,6 +635,8 @@ def test_a_leader_that_cannot_load_the_state_does_not_say_that_a_key_is_free(req
         wait_until(lambda: Api(other).get("/topics/jobs")["partitions"][0]["leader"] == replicas[0])
         wait_until(lambda: blocked(queue) == [("ann", 0, "dead", 1)])
 
+        # Without dead letters a skip needs no lock, so it gets as far as the leader.
+        queue.call("config", "unset", "--group", "workers", "errors.deadletterqueue.topic.name")
         # With two brokers the state can still be described, but the next leader's claim cannot be written.
         queue.set("min.insync.replicas=3", topic="__consumer_offsets")
         leader.stop()

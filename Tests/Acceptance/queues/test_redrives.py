@@ -238,6 +238,46 @@ def test_a_job_with_two_letters_is_sent_once(broker, queue, copies):
     assert numbers(sent_back(broker)) == [0, 1]
 
 
+def test_a_job_that_was_redelivered_or_skipped_is_not_sent_again(broker, queue):
+    queue.set(ORDERED, BLOCKING)
+    for job, key in enumerate(["ann", "bob", None, None, None]):
+        queue.add([job], key=key)
+    acknowledge(broker, reject=take(broker, 5))
+    wait_until(lambda: state(queue)["dead"] == 5)
+    queue.call("group", "skip", "workers", "jobs-0@0")
+    Api(broker).post("/groups/workers/skip", topic="jobs", partition=0, offset=1)
+    run(broker, "group", "skip", "workers", "jobs-0@4", status=1)
+    queue.call("group", "redeliver", "workers", "jobs-0@2", "jobs-0@3")
+    accepted, rejected = take(broker, 2)
+    acknowledge(broker, accept=[accepted], reject=[rejected])
+    wait_until(lambda: state(queue)["dead"] == 6)
+
+    # Which keys are blocked no longer says anything.
+    queue.set("martlet.share.order.on.dead=continue")
+    assert redrive(queue, "--execute") == (2, 0, [])
+    assert sorted(numbers(sent_back(broker))) == [3, 4]
+
+
+def test_a_redelivery_leaves_the_letter_of_an_earlier_topics_job(broker, queue):
+    queue.add([0])
+    reject(queue, 1)
+    recreate(queue, "jobs")
+    queue.add([1])
+    reject(queue, 1)
+    queue.call("group", "redeliver", "workers", "jobs-0@0")
+    assert redrive(queue, "--execute") == (1, 0, [])
+    assert numbers(sent_back(broker)) == [0]
+
+
+def test_a_job_that_does_not_block_its_key_is_not_sent_out_of_order(broker, queue):
+    queue.set(ORDERED)
+    queue.add([0], key="ann")
+    reject(queue, 1)
+    queue.set(BLOCKING)
+    step = Api(broker).post(ROUTE)
+    assert (step["count"], step["resolved"]) == (0, 1)
+
+
 def test_a_blocking_queue_uses_the_copies_of_deleted_jobs(broker, queue):
     queue.set(ORDERED, BLOCKING)
     queue.add([0], key="ann")

@@ -42,6 +42,7 @@ extension GroupAdmin {
     private static let maximumKeyBytes = 200
 
     /// Has a share group skip or get again one record. It needs READ on the group and on the topic.
+    /// The record's dead letters stay open; `JobResolution` finishes them too.
     ///
     /// - Parameter completion: fails with INVALID_RECORD_STATE if the group does not read the partition, if a record to
     ///   deliver again is not in the log, or if a record to skip blocks no key.

@@ -13,6 +13,13 @@ struct DeadLetterSource {
     /// The stored `RedriveProgress` of each partition.
     let offsets: [TopicPartition: GroupOffset]
 
+    /// Whether some of the stored progress is ignored, because it is damaged or of an earlier build.
+    var hasUntrustedProgress: Bool {
+        letters.ranges.contains { partition, log in
+            RedriveProgress(stored: offsets[partition], log: log, topicID: letters.topicID).isUntrusted
+        }
+    }
+
     /// Fails with INVALID_CONFIG if the group has no dead-letter topic.
     static func find(ofGroup name: String, client: Client, completion: @escaping AdminCompletion<DeadLetterSource>) {
         let described = orFail(completion) { (group: RedrivenGroup) in

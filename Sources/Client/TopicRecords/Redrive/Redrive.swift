@@ -70,13 +70,10 @@ package final class Redrive {
         offsets = source.offsets
         self.options = options
         self.client = client
-        rest = source.letters
-        rest.ranges = source.letters.ranges.filter { !$0.value.isEmpty }
+        rest = source.letters.withoutEmptyRanges
     }
 
     private var group: RedrivenGroup { source.group }
-    /// The offsets of the dead-letter topic when the redrive was opened.
-    private var logs: OffsetRanges { source.letters.ranges }
 
     /// Whether jobs whose originals exist are delivered in place.
     package var prefersInPlace: Bool { options.prefersInPlace(in: group) }
@@ -113,8 +110,7 @@ package final class Redrive {
 
     /// What the user has to confirm if stored progress is ignored; nil if none is.
     package var repetitionWarning: String? {
-        let progress = logs.map { RedriveProgress(stored: offsets[$0.key], log: $0.value, topicID: rest.topicID) }
-        guard progress.contains(where: \.isUntrusted) else { return nil }
+        guard source.hasUntrustedProgress else { return nil }
         return """
             the stored progress is of an earlier build or damaged, so letters that were sent before are sent again; to leave \
             out those before its offsets: martlet group reset-offsets \(group.progressGroup) --all-topics --to-current --execute

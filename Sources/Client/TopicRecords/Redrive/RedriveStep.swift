@@ -15,6 +15,8 @@ final class RedriveStep {
     enum Mode {
         case dryRun
         case execute(Producer, GroupLock)
+        /// Sends and stores nothing, and only finishes the chosen letters in `offsets`. Their jobs are the caller's business.
+        case finishOnly
     }
 
     /// A letter that no earlier step has finished, whether this one chooses it or not.
@@ -194,8 +196,15 @@ final class RedriveStep {
         return Set(finished.map(\.offset))
     }
 
+    /// The letters that the step is going to finish, if nothing fails.
+    private var plannedLetters: [DeadLetter] {
+        guard case .finishOnly = mode else { return letters.filter(\.isToBeSent) }
+        // An original that is deleted or damaged can still block its key, so only one that is another record rules a letter out.
+        return letters.filter { $0.original != .replaced }
+    }
+
     private func sendAndCommit(completion: @escaping AdminCompletion<Void>) {
-        let planned = letters.filter(\.isToBeSent)
+        let planned = plannedLetters
         let plannedJobs = Set(planned.map(\.jobID))
         var reservations: [TopicPartition: GroupOffset] = [:]
         for partition in Set(planned.map(\.partition)) {
@@ -211,14 +220,15 @@ final class RedriveStep {
         let toRedeliver = letters.indices.filter { letters[$0].actionInPlace != nil }
         let toWrite = letters.indices.filter { letters[$0].recordToWrite != nil }
         switch mode {
+        case .finishOnly: commit(jobs: plannedJobs, completion: completion)
         case .dryRun:
             for index in toRedeliver { letters[index].state = forecastInPlace(letters[index]) }
-            forecast(toWrite, completion: orFail(completion) { [self] in commit(completion: completion) })
+            forecast(toWrite, completion: orFail(completion) { [self] in commitSent(completion: completion) })
         case .execute(let producer, let lock):
             // This commit also proves that the lock has lasted while the letters were read.
             let reserved = orFail(completion) { [self] in
                 redeliver(toRedeliver) {
-                    self.write(toWrite, by: producer) { self.commit(completion: completion) }
+                    self.write(toWrite, by: producer) { self.commitSent(completion: completion) }
                 }
             }
             lock.commit(reservations, completion: reserved)
@@ -308,8 +318,11 @@ final class RedriveStep {
         }
     }
 
-    private func commit(completion: @escaping AdminCompletion<Void>) {
-        let sent = Set(letters.filter(\.isSent).map(\.jobID))
+    private func commitSent(completion: @escaping AdminCompletion<Void>) {
+        commit(jobs: Set(letters.filter(\.isSent).map(\.jobID)), completion: completion)
+    }
+
+    private func commit(jobs sent: Set<JobID>, completion: @escaping AdminCompletion<Void>) {
         var changes: [TopicPartition: GroupOffset] = [:]
         for (partition, progress) in progress {
             let outcome = progress.committed(afterSending: finishedLetters(in: partition, afterSending: sent))

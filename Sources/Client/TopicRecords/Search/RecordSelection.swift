@@ -47,6 +47,13 @@ package struct RecordSelection: Equatable, Sendable {
         leaderEpochs = reader.positions.mapValues(\.leaderEpoch)
     }
 
+    /// The same offsets, in a form that has no ranges once they have all been read.
+    var withoutEmptyRanges: RecordSelection {
+        var selection = self
+        selection.ranges = ranges.filter { !$0.value.isEmpty }
+        return selection
+    }
+
     /// The number of offsets.
     package var count: Int64 { ranges.values.sum { $0.upperBound &- $0.lowerBound } }
 

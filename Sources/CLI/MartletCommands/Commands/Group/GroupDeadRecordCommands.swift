@@ -5,6 +5,7 @@ import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletPlainText
 import MartletTextFormats
+import MartletTopicRecords
 
 struct GroupSkipCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -12,7 +13,8 @@ struct GroupSkipCommand: ParsableCommand {
             commandName: "skip", abstract: "Unblock a key by giving up its dead record",
             discussion: """
                 In a share group with martlet.share.order.on.dead=block, a dead record blocks the later records of its key. \
-                This command gives the record up at once, so that the key's next record is delivered. Its dead letter stays.
+                This command gives the record up at once, so that the key's next record is delivered. Its dead letter stays in \
+                its topic, but a redrive sends it only with --again.
                 """,
             examples: [
                 Example("see which records block their keys", "martlet group describe mailers"),
@@ -36,8 +38,7 @@ struct GroupRedeliverCommand: ParsableCommand {
                 count begins anew. A record that blocks its key keeps its place in the key. Other records arrive out of order. \
                 A record that is still unfinished is left as it is.
 
-                If the record has a dead letter, prefer 'martlet group redrive --record'. Otherwise a later redrive may deliver \
-                it once more.
+                The dead letters that the record has so far count as retried, so a redrive sends them only with --again.
                 """,
             examples: [Example("one record", "martlet group redeliver mailers mails-0@17")],
             seeAlso: ["martlet group redrive", "martlet group skip"])
@@ -67,8 +68,10 @@ struct DeadRecordOptions: ParsableArguments {
                 guard let record = remaining.first?.range else {
                     return session.finish(hasFailed ? .failure : .success)
                 }
-                let offset = record.offsets.lowerBound
-                session.admin.groups.resolve(recordAt: offset, of: record.partition, in: group, by: action) { result in
+                let resolution = JobResolution(
+                    action, recordAt: record.offsets.lowerBound, of: record.partition, in: group, client: session.client
+                )
+                resolution.run { result in
                     guard case .failure(let error) = result else {
                         report(action, of: record, output: output, session)
                         return handle(remaining.dropFirst(), hasFailed: hasFailed)

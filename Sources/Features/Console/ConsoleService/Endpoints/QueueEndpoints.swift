@@ -34,7 +34,9 @@ enum QueueEndpoints {
                     "force", "cursor", "reason", "letters", "letterTopicId",
                 ],
                 handler: RedriveCall.start),
-            Endpoint(.post, path: "/groups/{group}/skip", parameters: ["topic", "partition", "offset"], handler: skip),
+            Endpoint(
+                .post, path: "/groups/{group}/skip", kind: .schemas, parameters: ["topic", "partition", "offset"],
+                handler: skip),
         ]
     }
 
@@ -84,7 +86,9 @@ enum QueueEndpoints {
         let offset = try parameters.integer("offset", in: 0...Int64.max - 1) ?? parameters.missing("offset")
         let partition = TopicPartition(topic: topic, partition: index)
         let skipped = call.onSuccess { (_: Void) in call.respond(.noContent) }
-        call.admin.groups.resolve(recordAt: offset, of: partition, in: call[path: "group"], by: .skip) { result in
+        let resolution = JobResolution(
+            .skip, recordAt: offset, of: partition, in: call[path: "group"], client: call.client)
+        resolution.run { result in
             guard case .failure(let error) = result, error.isAboutSingleRecord else { return skipped(result) }
             call.fail(Problem(.conflict, detail: error.message, code: .invalidRecordState))
         }

@@ -103,9 +103,9 @@ function blockedKeys(group, partitions, count) {
 function skip(group, { record, topic, partition, offset }) {
   changeDialog({
     title: `Skip ${record}`, verb: "Skip", isDestructive: true,
-    text: "The later records of its key are delivered without it. Its dead letter stays.",
+    text: "The later records of its key are delivered without it. Its dead letter stays, but redrives leave it out.",
     command: () => commands.martlet("group skip", [group, record]),
-    needs: () => right("read", "group", group),
+    needs: () => redrivePermission(group),
     async run() {
       await api.post(api.path`/groups/${group}/skip`, { topic, partition, offset });
       return `Skipped ${record}.`;
