@@ -267,7 +267,8 @@ let featuresTargets: [Target] = [
         "Features/LagHistory/LagHistoryService",
         [
             "Authorization", "BrokerCore", "Bytes", "Coordination", "GroupCoordinator", "GroupService", "KafkaMessages",
-            "KafkaProtocol", "LagHistory", "MartletConfiguration", "Metadata", "Partitions", "Replication", "Runtime",
+            "KafkaProtocol", "LagHistory", "LogStorage", "MartletConfiguration", "Metadata", "Partitions",
+            "Replication", "Runtime",
         ], release: .size),
     library(
         "Features/Shares/ShareDelivery",

@@ -5,6 +5,7 @@ import json
 import time
 
 import pytest
+from confluent_kafka.admin import AdminClient, NewPartitions
 
 from testkit import cli, clusters, groups, queues
 from testkit.http_api import SETTINGS, Api, column, refusal
@@ -61,6 +62,22 @@ def test_the_history_says_when_a_lag_began_and_survives_a_crash(make_broker):
     assert "the lag began between" in text and "peaked with 100 records" in text
     described = json.loads(cli.call(broker, "group", "describe", "billing", "--json", "--history"))
     assert described["lagHistory"]["episodes"][0] == episode
+
+
+def test_the_history_counts_the_records_of_an_added_partition(make_broker):
+    broker = make_broker(settings=SETTINGS | FAST).start()
+    api = Api(broker)
+    api.create("orders")
+    groups.commit(broker, "billing", {("orders", 0): 0})
+    admin = AdminClient({"bootstrap.servers": broker.address})
+    admin.create_partitions([NewPartitions("orders", 2)])["orders"].result()
+    wait_until(lambda: len(api.get("/topics/orders")["partitions"]) == 2)
+    api.produce("orders", *[{"value": "x", "partition": 1}] * 10)
+    await_lag(api, "billing", 10)
+    cli.call(broker, "topic", "trim", "orders", "--partition", "1", "--before-offset", "3", "--yes")
+    await_lag(api, "billing", 7)
+    groups.commit(broker, "billing", {("orders", 1): 9})
+    await_lag(api, "billing", 1)
 
 
 @pytest.mark.nightly

@@ -1,21 +1,35 @@
 public import MartletBytes
 import MartletCoordination
 public import MartletLagHistory
+import MartletMetadata
 
 /// One step of a round that samples the lag of a coordinator's groups.
 public struct LagSampling: Sendable {
+    /// The offsets that a partition has.
+    public struct LogBounds: Sendable {
+        /// nil if the leader runs an earlier build, which does not report it.
+        let start: Int64?
+        /// The high watermark.
+        let end: Int64
+
+        public init(start: Int64?, end: Int64) {
+            self.start = start
+            self.end = end
+        }
+    }
+
     let slot: LagSlot
     let groups: [Name]
-    let logEnds: [TopicPartition: Int64]
+    let logs: [TopicPartition: LogBounds]
     let completesRound: Bool
 
     /// - Parameters:
-    ///   - logEnds: high watermarks. A group that has an offset in any other partition gets a gap.
+    ///   - logs: a group gets a gap unless all its `sampledPartitions` are among them.
     ///   - completesRound: whether all other groups of the coordinator were sampled by earlier steps.
-    public init(slot: LagSlot, groups: [Name], logEnds: [TopicPartition: Int64], completesRound: Bool) {
+    public init(slot: LagSlot, groups: [Name], logs: [TopicPartition: LogBounds], completesRound: Bool) {
         self.slot = slot
         self.groups = groups
-        self.logEnds = logEnds
+        self.logs = logs
         self.completesRound = completesRound
     }
 }
@@ -66,9 +80,10 @@ struct LagRecorder {
         for name in sampling.groups {
             // The group may have been deleted while the ends of its logs were looked up.
             guard let group = machine.measure(name) else { continue }
-            let topics = Set(group.partitions.filter { $0.committed != nil }.map(\.topic))
+            let partitions = group.sampledPartitions(topics: store.image.topics)
+            let topics = Set(partitions.map(\.topic))
             let topicBytes = topics.reduce(0) { $0 + $1.text.utf8.count }
-            let lag = topicBytes <= Self.maximumTopicBytes ? group.lag(logEnds: sampling.logEnds) : nil
+            let lag = topicBytes <= Self.maximumTopicBytes ? totalLag(of: partitions, logs: sampling.logs) : nil
             let ring = store.lagRings[name] ?? LagRing()
             if let chunk = ring.chunk(recording: lag, of: topics, in: sampling.slot) {
                 write(chunk, of: name, effects: &effects)
@@ -80,6 +95,20 @@ struct LagRecorder {
         }
     }
 
+    /// Returns nil if there is no partition, or the lag of one is not known.
+    private func totalLag(
+        of partitions: [MeasuredGroup.Partition], logs: [TopicPartition: LagSampling.LogBounds]
+    ) -> Int64? {
+        var total: Int64?
+        for partition in partitions {
+            guard let log = logs[partition.id] else { return nil }
+            let recordCount = log.start.map { max(log.end &- $0, 0) }
+            guard let lag = partition.lag(logEnd: log.end) ?? recordCount else { return nil }
+            total = (total ?? 0) &+ lag
+        }
+        return total
+    }
+
     private func write(_ chunk: LagChunk, of group: Name?, effects: inout Effects<GroupMachine>) {
         effects.separate()
         store.write(.lagChunk(LagChunkKey(group: group, position: chunk.position), chunk), effects: &effects)
@@ -87,15 +116,20 @@ struct LagRecorder {
 }
 
 extension MeasuredGroup {
-    /// The sum of the lags in the partitions that have a committed offset; nil if there is none, or the end of one is
-    /// not known.
-    fileprivate func lag(logEnds: [TopicPartition: Int64]) -> Int64? {
-        var total: Int64?
-        for partition in partitions where partition.committed != nil {
-            guard let end = logEnds[partition.id], let lag = partition.lag(logEnd: end) else { return nil }
-            total = (total ?? 0) &+ lag
+    /// All partitions of the topics in which the group has an offset. One without an offset lags by all its records, or a
+    /// stopped group would show no lag while an added partition fills.
+    fileprivate func sampledPartitions(topics: TopicsImage) -> [Partition] {
+        var sampled = partitions.filter { $0.committed != nil }
+        // A share group has a position in an added partition from the start.
+        let consumed = Dictionary(grouping: sampled.filter { $0.backlog == nil }, by: \.topic)
+        for (topic, committed) in consumed {
+            let committedIndexes = Set(committed.map(\.partition))
+            let partitionCount = Int32(topics[topic.text]?.partitions.count ?? 0)
+            for index in 0..<partitionCount where !committedIndexes.contains(index) {
+                sampled.append(Partition(topic: topic, partition: index))
+            }
         }
-        return total
+        return sampled
     }
 }
 
@@ -133,13 +167,9 @@ extension GroupStore {
 }
 
 extension GroupMachine {
-    /// The partitions whose ends `LagSampling` needs for these groups.
-    public func committedPartitions(of groups: [Name]) -> Set<TopicPartition> {
-        var partitions: Set<TopicPartition> = []
-        for group in groups.compactMap(measure) {
-            for partition in group.partitions where partition.committed != nil { partitions.insert(partition.id) }
-        }
-        return partitions
+    /// The partitions whose bounds `LagSampling` needs for a group.
+    public func sampledPartitions(of group: Name) -> [TopicPartition] {
+        measure(group)?.sampledPartitions(topics: store.image.topics).map(\.id) ?? []
     }
 
     /// A group's history in the window that ends with a slot. That of an unknown group has only gaps.

@@ -1,13 +1,15 @@
 import MartletBrokerCore
 import MartletBytes
+import MartletGroupCoordinator
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletLogStorage
 import MartletMetadata
 import MartletPartitions
 import MartletReplication
 import MartletRuntime
 
-/// Asks the leaders of partitions where their logs end, and when a record was written.
+/// Asks the leaders of partitions where their logs begin and end, and when a record was written.
 final class LogInspector {
     typealias Query = DescribeLagRequest.LogQuery
     typealias Answer = DescribeLagResponse.LogPosition
@@ -28,15 +30,19 @@ final class LogInspector {
 
     func stop() { links.end() }
 
-    /// Finds the high watermarks of partitions, on any broker. Those whose leader does not respond are left out.
-    func findEnds(of partitions: Set<TopicPartition>, completion: @escaping ([TopicPartition: Int64]) -> Void) {
+    /// Finds the bounds of partitions, on any broker. Those whose leader does not respond are left out.
+    func findBounds(
+        of partitions: Set<TopicPartition>, completion: @escaping ([TopicPartition: LagSampling.LogBounds]) -> Void
+    ) {
         let queries = partitions.map { Query(topic: $0.topic, partition: $0.partition) }
         answer(queries, asksOtherBrokers: true) { answers in
-            var ends: [TopicPartition: Int64] = [:]
+            var bounds: [TopicPartition: LagSampling.LogBounds] = [:]
             for (query, answer) in zip(queries, answers) where answer.errorCode == .none {
-                ends[TopicPartition(topic: query.topic, partition: query.partition)] = answer.highWatermark
+                let start = answer.logStartOffset >= 0 ? answer.logStartOffset : nil
+                let partition = TopicPartition(topic: query.topic, partition: query.partition)
+                bounds[partition] = LagSampling.LogBounds(start: start, end: answer.highWatermark)
             }
-            completion(ends)
+            completion(bounds)
         }
     }
 
@@ -87,7 +93,7 @@ final class LogInspector {
                 continue
             }
             let end = hosted.replica.highWatermark
-            answers[index] = Answer(highWatermark: end)
+            answers[index] = Answer(highWatermark: end, logStartOffset: hosted.log.logStartOffset)
             guard query.offset >= 0, query.offset < end else { continue }
             let location = RecordLocation(topicID: hosted.topicID, partition: query.partition, offset: query.offset)
             lookups.append((index, location))

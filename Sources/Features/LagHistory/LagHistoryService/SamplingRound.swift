@@ -8,13 +8,13 @@ import MartletRuntime
 
 /// Takes the samples of one slot, for one coordinator after another.
 ///
-/// Each step takes some groups, looks up the ends of the logs that they read, and has the coordinator store their lags.
+/// Each step takes some groups, looks up the bounds of the logs that they read, and has the coordinator store their lags.
 /// The next step begins when that write is committed, so a round has at most one write under way. After a coordinator's
 /// last groups, a step marks its round as complete. A crash or a failed write before that leaves a gap.
 final class SamplingRound {
-    /// A step takes groups until it has so many, or so many offsets.
+    /// A step takes groups until it has so many, or so many partitions.
     private static let groupsPerStep = 250
-    private static let offsetsPerStep = 2_500
+    private static let partitionsPerStep = 2_500
 
     private let slot: LagSlot
     private let logs: LogInspector
@@ -23,7 +23,7 @@ final class SamplingRound {
     private var coordinators: [LocalCoordinator<GroupMachine>]
     /// Each partition is looked up once in a round, however many groups read it.
     private var lookedUp: Set<TopicPartition> = []
-    private var ends: [TopicPartition: Int64] = [:]
+    private var bounds: [TopicPartition: LagSampling.LogBounds] = [:]
     private var completion: (() -> Void)?
 
     init(slot: LagSlot, coordinators: [Int32: LocalCoordinator<GroupMachine>], logs: LogInspector, loop: EventLoop) {
@@ -57,14 +57,14 @@ final class SamplingRound {
         guard let machine = coordinator.machine, coordinator.hosted.replica.hasEnoughInSyncReplicas else {
             return sampleNextCoordinator()
         }
-        let groups = Self.firstStep(of: remaining, in: machine)
+        let (groups, sampledPartitions) = Self.firstStep(of: remaining, in: machine)
         let rest = remaining.dropFirst(groups.count)
-        let partitions = machine.committedPartitions(of: groups).subtracting(lookedUp)
+        let partitions = Set(sampledPartitions).subtracting(lookedUp)
         lookedUp.formUnion(partitions)
-        logs.findEnds(of: partitions) { [self] found in
+        logs.findBounds(of: partitions) { [self] found in
             guard completion != nil else { return }
-            ends.merge(found) { _, newer in newer }
-            let step = LagSampling(slot: slot, groups: groups, logEnds: ends, completesRound: rest.isEmpty)
+            bounds.merge(found) { _, newer in newer }
+            let step = LagSampling(slot: slot, groups: groups, logs: bounds, completesRound: rest.isEmpty)
             coordinator.call(.sampleLag(step)) { [self] outcome in
                 loop.scheduleInLaterTick { [self] in
                     guard case .success = outcome, !rest.isEmpty else { return sampleNextCoordinator() }
@@ -74,13 +74,15 @@ final class SamplingRound {
         }
     }
 
-    private static func firstStep(of groups: ArraySlice<Name>, in machine: GroupMachine) -> [Name] {
-        var step: [Name] = []
-        var offsetCount = 0
-        for group in groups.prefix(groupsPerStep) where offsetCount < offsetsPerStep {
-            step.append(group)
-            offsetCount += machine.offsetCount(of: group)
+    private static func firstStep(
+        of remaining: ArraySlice<Name>, in machine: GroupMachine
+    ) -> (groups: [Name], partitions: [TopicPartition]) {
+        var groups: [Name] = []
+        var partitions: [TopicPartition] = []
+        for group in remaining.prefix(groupsPerStep) where partitions.count < partitionsPerStep {
+            groups.append(group)
+            partitions += machine.sampledPartitions(of: group)
         }
-        return step
+        return (groups, partitions)
     }
 }

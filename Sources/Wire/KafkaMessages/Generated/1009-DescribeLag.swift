@@ -212,6 +212,7 @@ public struct DescribeLagResponse: KafkaResponse {
         public var errorCode: ErrorCode = .none
         public var highWatermark: Int64 = -1
         public var timestamp: Int64 = -1
+        public var logStartOffset: Int64 = -1
 
         public init() {}
 
@@ -219,24 +220,38 @@ public struct DescribeLagResponse: KafkaResponse {
             errorCode: ErrorCode = .none,
             highWatermark: Int64 = -1,
             timestamp: Int64 = -1,
+            logStartOffset: Int64 = -1,
         ) {
             self.errorCode = errorCode
             self.highWatermark = highWatermark
             self.timestamp = timestamp
+            self.logStartOffset = logStartOffset
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             errorCode = ErrorCode(rawValue: try cursor.int16())
             highWatermark = try cursor.int64()
             timestamp = try cursor.int64()
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: logStartOffset = try field.int64()
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             writer.write(errorCode.rawValue)
             writer.write(highWatermark)
             writer.write(timestamp)
-            writer.writeUnsignedVarint(0)
+            let hasLogStartOffset = logStartOffset != -1
+            writer.writeTagCount(hasLogStartOffset)
+            if hasLogStartOffset {
+                let start = writer.beginTaggedField(0)
+                writer.write(logStartOffset)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { 19 }

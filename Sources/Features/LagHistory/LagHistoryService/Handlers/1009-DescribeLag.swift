@@ -10,7 +10,7 @@ import MartletMetadata
 import MartletRuntime
 
 /// DescribeLag, version 0: Martlet's own API. A coordinator responds with the lag histories of groups, and a leader with
-/// the ends of logs and the timestamps of records.
+/// the bounds of logs and the timestamps of records.
 enum DescribeLagHandler {
     private typealias History = DescribeLagResponse.LagHistory
 
