@@ -131,7 +131,7 @@ let storageTargets: [Target] = [
         "Storage/Partitions",
         [
             "BugInjection", "Bytes", "DiskScheduler", "Files", "KafkaProtocol", "LogStorage", "MartletCollections",
-            "MartletConfiguration", "MartletLogging", "Metadata", "Records", "Replication", "Runtime",
+            "MartletConfiguration", "MartletLogging", "Metadata", "Quotas", "Records", "Replication", "Runtime",
         ], development: .speed),
     tests(
         "Storage/Partitions",
@@ -246,7 +246,7 @@ let featuresTargets: [Target] = [
         "Features/Groups/GroupCoordinator",
         [
             "BugInjection", "Bytes", "Clocks", "Coordination", "KafkaMessages", "KafkaProtocol", "LagHistory",
-            "MartletCollections", "MartletConfiguration", "Metadata", "TextFormats",
+            "MartletCollections", "MartletConfiguration", "Metadata", "Quotas", "TextFormats",
         ], development: .speed, release: .size),
     tests(
         "Features/Groups/GroupCoordinator",
@@ -291,7 +291,7 @@ let featuresTargets: [Target] = [
         "Features/Transactions/TransactionCoordinator",
         [
             "BugInjection", "Bytes", "Clocks", "Coordination", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration",
+            "MartletConfiguration", "Quotas",
         ]),
     tests(
         "Features/Transactions/TransactionCoordinator", ["Bytes", "Coordination", "KafkaProtocol", "Transcripts"],

@@ -115,6 +115,8 @@ public struct BrokerConfiguration: Sendable {
         public let leaderBytesPerSecond: Int64?
         /// How many bytes per second the followers may fetch for replicas under a throttle; nil for no limit.
         public let followerBytesPerSecond: Int64?
+        /// The memory for each kind of state that clients cause.
+        public let stateBytes: Int
     }
 
     /// - Throws: all problems that were found.
@@ -285,6 +287,7 @@ extension BrokerConfiguration.Quotas {
         moveBytesPerSecond = settings.rate(.replicaAlterLogDirsIoMaxBytesPerSecond)
         leaderBytesPerSecond = settings.rate(.leaderReplicationThrottledRate)
         followerBytesPerSecond = settings.rate(.followerReplicationThrottledRate)
+        stateBytes = Int(settings[.stateMaxBytes])
     }
 }
 

@@ -1,4 +1,12 @@
 extension BrokerSetting<Int64> {
+    public static let stateMaxBytes = Self(
+        long(
+            "martlet.state.max.bytes", 448 << 20, .atLeast(1), update: .clusterWide,
+            about: """
+                Memory in bytes of each of the budgets for groups, producer ids and transactional ids. New ones \
+                are refused at half of it.
+                """))
+
     public static let quotaWindowNum = Self(
         int("quota.window.num", 11, .atLeast(1), about: "Number of samples over which client quotas are measured."))
 
@@ -41,7 +49,8 @@ private let throttleBackup = string(
 extension BrokerKeys {
     static let quotas =
         definitions(
-            .quotaWindowNum, .quotaWindowSizeSeconds, .controllerQuotaWindowNum, .controllerQuotaWindowSizeSeconds,
+            .stateMaxBytes, .quotaWindowNum, .quotaWindowSizeSeconds, .controllerQuotaWindowNum,
+            .controllerQuotaWindowSizeSeconds,
             .replicaAlterLogDirsIoMaxBytesPerSecond, .leaderReplicationThrottledRate, .followerReplicationThrottledRate)
         + [throttleBackup]
 

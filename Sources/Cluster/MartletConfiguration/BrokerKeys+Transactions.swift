@@ -33,11 +33,6 @@ extension BrokerSetting<Int64> {
         int(
             "transaction.remove.expired.transaction.cleanup.interval.ms", 3_600_000, .atLeast(1),
             about: "Milliseconds between two checks for transactional ids that have expired."))
-
-    public static let transactionStateMaxBytes = Self(
-        long(
-            "martlet.transaction.state.max.bytes", 1 << 30, .atLeast(1),
-            about: "Memory for the transactional ids of the whole cluster; new ids are refused above three quarters."))
 }
 
 extension BrokerSetting<Bool> {
@@ -57,5 +52,5 @@ extension BrokerKeys {
         .transactionMaxTimeoutMs, .transactionalIdExpirationMs, .transactionStateLogNumPartitions,
         .transactionStateLogReplicationFactor, .transactionStateLogMinIsr, .transactionStateLogSegmentBytes,
         .transactionRemoveExpiredTransactionCleanupIntervalMs, .transactionPartitionVerificationEnable,
-        .transactionConnectionFencingEnable, .transactionStateMaxBytes)
+        .transactionConnectionFencingEnable)
 }

@@ -9,6 +9,7 @@ import MartletLogStorage
 import MartletLogging
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 
 /// Brings a broker up, in this order: directories, control plane with the metadata, shards with the logs, listeners.
@@ -159,14 +160,16 @@ struct BrokerStartup {
         }
         let limits = shareDescriptors()
         var random = ProcessRandomNumberGenerator()
+        let budgets = StateBudgets(limit: configuration.quotas.stateBytes)
         let partitions = PartitionEnvironment(
             nodeID: NodeID(configuration.nodeId), incarnationID: UUID.random(using: &random), shardCount: shardCount,
             fileSystem: fileSystem, pool: pool, movers: movers, compactors: compactors, directories: directories.all,
-            diskThreads: threads.disks, openFileLimit: limits.logs, progress: status.progress)
+            diskThreads: threads.disks, openFileLimit: limits.logs, progress: status.progress,
+            producerBudget: budgets.producers)
         return BrokerContext(
             configuration: configuration, build: build, cluster: cluster, makeEtcdClient: makeEtcdClient,
             makeObjectStore: makeObjectStore,
-            status: status, connectionLimit: limits.connections, partitions: partitions,
+            status: status, connectionLimit: limits.connections, partitions: partitions, budgets: budgets,
             loginPool: try BlockingPool(name: "link-login", threads: 2),
             searches: try BlockingPool(name: "search", threads: 1),
             logins: try BlockingPool(name: "login", threads: 1 + ProcessSetup.processorCount / 8, queueCapacity: 512),

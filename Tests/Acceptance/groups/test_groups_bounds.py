@@ -18,6 +18,7 @@ pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 SERVER_ERROR, METADATA_TOO_LARGE, MEMBER_ID_REQUIRED, BAD_EXPRESSION = -1, 12, 79, 128
 QUICK = {"group.min.session.timeout.ms": 100, "group.max.session.timeout.ms": 600_000}
+LARGE_BUDGET = {"martlet.state.max.bytes": 1 << 30}
 
 
 async def connect(broker, *names):
@@ -110,7 +111,7 @@ async def connect_only(broker):
 
 
 def test_100_000_groups_of_committers(make_broker):
-    broker = make_broker(settings={"log.flush.interval.messages": 1 << 62}).start()
+    broker = make_broker(settings={**LARGE_BUDGET, "log.flush.interval.messages": 1 << 62}).start()
     clients.create_topic(broker, "t")
 
     async def story():
@@ -125,7 +126,7 @@ def test_100_000_groups_of_committers(make_broker):
 
 
 def test_100_000_groups_of_joiners_come_and_go(make_broker):
-    broker = make_broker(settings={**QUICK, "offsets.retention.check.interval.ms": 1_000}).start()
+    broker = make_broker(settings={**QUICK, **LARGE_BUDGET, "offsets.retention.check.interval.ms": 1_000}).start()
 
     async def story():
         connection = await connect(broker, *(f"group-{number:06}" for number in range(200)))

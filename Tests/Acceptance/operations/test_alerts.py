@@ -223,6 +223,12 @@ STORIES = {
         {"topic": "orders", "error": "INVALID_RECORD"},
     ),
     "no further batch is refused": ("WritesRefused", {REFUSED: "_x5 10+60x30"}, 21, None),
+    "groups fill their budget": (
+        "StateBudgetFills",
+        {'martlet_state_used_bytes{kind="groups"}': "30+1x20", 'martlet_state_limit_bytes{kind="groups"}': "100x20"},
+        17,
+        {"kind": "groups"},
+    ),
     "etcd is full": ("EtcdFull", {'martlet_etcd_problem{problem="full"}': "0x5 1x5"}, 7, {}),
     "there was nothing new to commit": ("GroupNeverCommits", {UNCOMMITTED: "50x120", END: "50x120"}, 60, None),
 }

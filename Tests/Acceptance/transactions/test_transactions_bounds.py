@@ -51,13 +51,13 @@ def test_a_hundred_thousand_ids_take_little_memory_and_are_loaded_again(make_bro
 
 def test_new_ids_are_refused_when_their_memory_is_used_up(make_broker):
     broker = make_broker(
-        settings={"martlet.transaction.state.max.bytes": 100_000, "transaction.state.log.num.partitions": 1}
+        settings={"martlet.state.max.bytes": 160_000, "transaction.state.log.num.partitions": 1}
     ).start()
     clients.create_topic(broker, "t")
     producer = Producer(broker)
     responses = [initialize(letter * 20_000).errors(producer.peer) for letter in "abcde"]
     assert responses == [set()] * 4 + [{protocol.POLICY_VIOLATION}]
-    wait_until(lambda: "raise martlet.transaction.state.max.bytes" in broker.log_text())
+    wait_until(lambda: "its budget for transactions (martlet.state.max.bytes)" in broker.log_text())
     producer.write("a")
     producer.finish(commit=True)
     assert transactions.read_settled(broker, "t") == ["a"]

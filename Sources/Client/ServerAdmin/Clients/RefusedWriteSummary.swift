@@ -47,6 +47,11 @@ struct RefusedWriteSummary {
         switch key.error {
         case .notEnoughReplicas:
             "Write to the source of a mirrored topic, or promote its mirror. For another topic, check its leaders."
+        case .policyViolation:
+            """
+            Find the program that keeps using a new group.id, producer or transactional.id, and correct it. Then delete \
+            its groups or let its ids expire. If all that state is needed, raise martlet.state.max.bytes.
+            """
         case .messageTooLarge where key.topic == nil:
             "Send smaller requests, or raise socket.request.max.bytes and max.message.bytes."
         default:

@@ -9,7 +9,7 @@ extension Diagnosis {
             find(
                 .warning, "writes.refused", summary.text,
                 why: """
-                    No record of a refused batch is stored, and some producers drop it without an error. This finding \
+                    Nothing of a refused write is stored, and some producers drop it without an error. This finding \
                     ends an hour after the last refusal.
                     """,
                 fix: summary.advice(for: .other))

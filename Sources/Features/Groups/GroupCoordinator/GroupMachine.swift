@@ -6,6 +6,7 @@ public import MartletCoordination
 public import MartletKafkaMessages
 import MartletKafkaProtocol
 public import MartletMetadata
+public import MartletQuotas
 
 /// The groups of one partition of `__consumer_offsets`, and their offsets. It routes each command and deadline to the
 /// part that handles it. The parts share one `GroupStore`, so a copy of a machine is not a snapshot.
@@ -33,14 +34,15 @@ public struct GroupMachine: CoordinatorMachine {
     private var restored: Set<Name> = []
 
     /// - Parameters:
+    ///   - budget: the memory that the groups of all machines of the broker may take.
     ///   - offload: runs the job of a large group elsewhere, and later submits its result as `GroupOperation.assigned`.
     ///     If nil, all targets are computed at once.
     ///   - observer: called with each event of a group as soon as it is decided, before it is stored.
     public init(
-        image: ClusterImage, rules: GroupRules, patterns: any TopicPatternCompiler,
+        image: ClusterImage, rules: GroupRules, budget: StateBudget, patterns: any TopicPatternCompiler,
         offload: ((AssignmentJob) -> Void)? = nil, observer: ((GroupNotice) -> Void)? = nil
     ) {
-        store = GroupStore(image: image, rules: rules)
+        store = GroupStore(image: image, rules: rules, budget: budget)
         history = GroupEventRecorder(store: store, observer: observer)
         offsets = OffsetManager(store: store)
         classicRebalancer = ClassicRebalancer(store: store, history: history)
@@ -77,7 +79,17 @@ public struct GroupMachine: CoordinatorMachine {
         _ command: GroupOperation, from token: ReplyToken, _ effects: inout Effects<GroupMachine>
     ) {
         // The shard that received the request has checked it already, but perhaps by older rules.
-        switch command.refusal(by: store.rules).map(GroupOperation.refused) ?? command {
+        let refusal = command.refusal(by: store.rules) ?? GroupAdmission(store: store).refusal(of: command)
+        let bytesBefore = store.ledger.byteCount
+        route(refusal.map(GroupOperation.refused) ?? command, from: token, effects: &effects)
+        if store.ledger.byteCount > bytesBefore, let (group, owner) = command.charge {
+            store.ledger.assign(group, to: owner)
+        }
+    }
+
+    private mutating func route(_ command: GroupOperation, from token: ReplyToken, effects: inout Effects<GroupMachine>)
+    {
+        switch command {
         case .joinGroup(let request, let client): join(request, client: client, token: token, effects: &effects)
         case .syncGroup(let request, let client): sync(request, client: client, token: token, effects: &effects)
         case .heartbeat(let request, let client): heartbeat(request, client: client, token: token, effects: &effects)
@@ -100,13 +112,13 @@ public struct GroupMachine: CoordinatorMachine {
         case .describeStreamsGroup(let group, let withTopologyDescription):
             let row = admin.describeStreams(Name(group), withTopologyDescription: withTopologyDescription)
             effects.reply(token, .describeStreamsGroup(row))
-        case .shareState(let group, let command):
+        case .shareState(let group, let command, _):
             effects.reply(
                 token,
                 .shareState(ShareStateManager(store: store, group: group).handle(command, effects: &effects)))
         case .commitOffsets(let request, let client):
             offsets.commit(request, by: .consumer(version: client.version), token: token, effects: &effects)
-        case .commitPendingOffsets(let request, let producer, let version):
+        case .commitPendingOffsets(let request, let producer, let version, _):
             effects.transaction = .records(of: producer)
             offsets.commit(request, by: .producer(version: version), token: token, effects: &effects)
         case .endTransaction(let marker):

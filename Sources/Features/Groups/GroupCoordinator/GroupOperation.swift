@@ -3,6 +3,7 @@ public import MartletCoordination
 public import MartletKafkaMessages
 public import MartletKafkaProtocol
 public import MartletMetadata
+public import MartletQuotas
 
 /// The client that sends a request, as groups remember it.
 public struct GroupClient: Sendable {
@@ -14,10 +15,14 @@ public struct GroupClient: Sendable {
     public var host: String
     /// Whether the client may know of a topic. A pattern that is evaluated for it matches no other one.
     public var seesTopic: @Sendable (String) -> Bool
+    /// The user against whose budget new state counts. It is nil for a mirror, whose state is never refused.
+    public var owner: StateOwner?
 
     public init(
-        version: Int16, clientID: String, host: String, seesTopic: @escaping @Sendable (String) -> Bool = { _ in true }
+        version: Int16, clientID: String, host: String, owner: StateOwner? = nil,
+        seesTopic: @escaping @Sendable (String) -> Bool = { _ in true }
     ) {
+        self.owner = owner
         self.seesTopic = seesTopic
         self.version = version
         self.clientID = clientID
@@ -36,11 +41,12 @@ public enum GroupOperation: Sendable {
     case shareGroupHeartbeat(ShareGroupHeartbeatRequest, GroupClient)
     case streamsGroupHeartbeat(StreamsGroupHeartbeatRequest, GroupClient)
     case updateTopologyDescription(StreamsGroupTopologyDescriptionUpdateRequest)
-    case shareState(Name, ShareStateCommand)
+    /// The owner is as in `GroupClient`.
+    case shareState(Name, ShareStateCommand, owner: StateOwner? = nil)
     /// The sender has checked that the topics and partitions exist.
     case commitOffsets(OffsetCommitRequest, GroupClient)
     /// The same within a transaction, of which the sender has checked that this partition is a part (TxnOffsetCommit).
-    case commitPendingOffsets(OffsetCommitRequest, of: ProducerIDAndEpoch, version: Int16)
+    case commitPendingOffsets(OffsetCommitRequest, of: ProducerIDAndEpoch, version: Int16, owner: StateOwner? = nil)
     /// Writes the marker that ends a producer's transaction.
     case endTransaction(TransactionMarker)
     /// With `requiresStable`, a partition for which a transaction has an offset gets UNSTABLE_OFFSET_COMMIT (KIP-447).

@@ -2,7 +2,7 @@ import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
 
-/// The response to a request that is invalid, whatever the state of its group.
+/// The response to a request that changes nothing in its group: it is invalid by itself, or exceeds the budget.
 public struct GroupRefusal: Sendable {
     public let reply: GroupReply
     /// What the group's history keeps of the refusal; nil if it keeps nothing.
@@ -16,7 +16,7 @@ public struct GroupRefusal: Sendable {
         let reason: String
     }
 
-    fileprivate init(reply: GroupReply, memory: Memory? = nil) {
+    init(reply: GroupReply, memory: Memory? = nil) {
         self.reply = reply
         self.memory = memory
     }

@@ -7,12 +7,14 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLagHistory
 import MartletMetadata
+import MartletQuotas
 
 /// The state that all parts of a `GroupMachine` share, and the one place where records change it.
 final class GroupStore {
-    var groups = GroupTable()
-    var offsets = OffsetsTable()
-    var shares = ShareTable()
+    let ledger: GroupLedger
+    var groups: GroupTable
+    var offsets: OffsetsTable
+    var shares: ShareTable
     /// The lag histories, by `LagChunkKey.group`.
     var lagRings = RevertibleDictionary<Name?, LagRing>()
     var rules: GroupRules
@@ -34,7 +36,11 @@ final class GroupStore {
     /// By streams group: until when no member is asked for the topology's description, by `CoordinatorTime.clock`.
     var descriptionBackoffs: [Name: MonotonicTime] = [:]
 
-    init(image: ClusterImage, rules: GroupRules) {
+    init(image: ClusterImage, rules: GroupRules, budget: StateBudget) {
+        ledger = GroupLedger(budget: budget)
+        groups = GroupTable(ledger: ledger)
+        offsets = OffsetsTable(ledger: ledger)
+        shares = ShareTable(ledger: ledger)
         self.image = image
         self.rules = rules
         topics = TopicMetadataCache(image)

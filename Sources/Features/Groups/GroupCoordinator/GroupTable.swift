@@ -1,13 +1,16 @@
 import MartletBytes
 import MartletCoordination
+import MartletQuotas
 
 /// The groups of a machine, and the number of groups of each protocol and state. Changes can be reverted until they are
 /// committed.
 struct GroupTable {
     private var groups = RevertibleDictionary<Name, Group>()
-    private let tally = GroupTally()
+    private let tally: GroupTally
     /// Groups that their first offset has created, and of which nothing else is stored.
     private var founded = UndoJournal<(name: Name, group: ClassicGroup)>()
+
+    init(ledger: GroupLedger) { tally = GroupTally(ledger: ledger) }
 
     var current: [Name: Group] { groups.current }
     var stateCounts: GroupCounts { tally.counts }
@@ -16,7 +19,7 @@ struct GroupTable {
 
     mutating func set(_ name: Name, to group: Group?, in version: StateVersion) {
         let previous = groups.set(name, group, in: version)
-        tally.replace(previous, by: group)
+        tally.replace(previous, by: group, named: name)
     }
 
     /// Creates a group that only stores offsets. If the write of its first offset fails, the group is removed, unless a
@@ -39,7 +42,7 @@ struct GroupTable {
         var names: Set<Name> = []
         groups.revert(to: version) { [tally] name, gone, restored in
             names.insert(name)
-            tally.replace(gone, by: restored)
+            tally.replace(gone, by: restored, named: name)
             if case .classic(let group)? = gone { undone.append(group) }
         }
         var founded: [(name: Name, group: ClassicGroup)] = []
@@ -52,13 +55,21 @@ struct GroupTable {
     }
 }
 
-/// Counts groups by protocol and state. Classic groups change their state in place, and report that with `moved`.
+/// Counts groups by protocol and state, and their memory. Classic groups change in place, and report that with `moved`
+/// and `resized`.
 final class GroupTally {
     private(set) var counts = GroupCounts()
+    private let ledger: GroupLedger
 
-    func replace(_ previous: Group?, by group: Group?) {
+    init(ledger: GroupLedger) { self.ledger = ledger }
+
+    func replace(_ previous: Group?, by group: Group?, named name: Name) {
         if case .classic(let classic)? = previous { classic.tally = nil }
-        if case .classic(let classic)? = group { classic.tally = self }
+        if case .classic(let classic)? = group {
+            classic.tally = self
+            classic.name = name
+        }
+        resized(name, by: (group?.byteCount(named: name) ?? 0) - (previous?.byteCount(named: name) ?? 0))
         count(group: previous, change: -1)
         count(group: group, change: 1)
     }
@@ -68,6 +79,8 @@ final class GroupTally {
         change(&counts.classic, state: previous.name, by: -1)
         change(&counts.classic, state: state.name, by: 1)
     }
+
+    func resized(_ name: Name, by bytes: Int) { ledger.add(bytes, to: name) }
 
     private func count(group: Group?, change: Int) {
         switch group {

@@ -9,6 +9,7 @@ import MartletLogStorage
 import MartletLogging
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletReplication
 import MartletRuntime
 
@@ -77,7 +78,7 @@ package final class GroupCoordinatorService: ShardService {
 
     private func makeMachine(for partition: Int32) -> GroupMachine {
         GroupMachine(
-            image: view.image, rules: view.groupRules, patterns: Re2Patterns(),
+            image: view.image, rules: view.groupRules, budget: view.context.budgets.groups, patterns: Re2Patterns(),
             offload: { [unowned self] in run($0, for: partition) },
             observer: { [unowned loop, notices] in notices.record($0, at: loop.now) })
     }

@@ -220,6 +220,8 @@ public struct ShareStateStorage<Waiter> {
         } else if error == .fencedLeaderEpoch {
             let message = "the state of a share group belongs to a newer leader: it gets no records here"
             effects.append(.warn(message, error))
+        } else if error == .policyViolation {
+            effects.append(.warn("a share group gets no records: the budget for groups is used up", error))
         }
         if isGroupOfOtherKind { effects.append(.wakeFetches) }
         let delay = error == .groupIdNotFound ? Self.missingGroupBackoffMs : Self.backoffMs

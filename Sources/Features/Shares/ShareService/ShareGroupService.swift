@@ -8,6 +8,7 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 import MartletShareDelivery
 
@@ -82,7 +83,7 @@ package final class ShareGroupService: ShardService {
         of group: String, with command: ShareStateCommand,
         completion: @escaping (Result<ShareStates, ControllerError>) -> Void
     ) {
-        groups.call(group, .shareState(Name(group), command)) { outcome in
+        groups.call(group, .shareState(Name(group), command, owner: .anonymous)) { outcome in
             switch outcome {
             case .success(.shareState(let result)): completion(result.mapError { ControllerError($0.code, $0.message) })
             case .success: preconditionFailure("the coordinator replied to another command")

@@ -1,6 +1,7 @@
 public import MartletBytes
 public import MartletCoordination
 public import MartletKafkaProtocol
+public import MartletQuotas
 
 /// A command to the coordinator of one transactional id.
 public struct TransactionCommand: Sendable {
@@ -24,6 +25,8 @@ public struct TransactionCommand: Sendable {
     public let action: Action
     /// A producer id that was never used, after the reply `needsProducerID`.
     public var unusedProducerID: Int64?
+    /// The user against whose budget a new id counts. A partition's leader does not name one.
+    public var owner = StateOwner.anonymous
 
     public init(_ id: Name, _ action: Action) {
         self.id = id
@@ -77,6 +80,4 @@ public enum TransactionEvent: Sendable {
     case timedOut(Name, Transaction)
     /// The abort of a transaction whose id another client has initialized is stored.
     case fenced(Name, Transaction, by: TransactionClient)
-    /// A request was refused because `TransactionRules.maximumBytes` is reached.
-    case full(Name)
 }

@@ -3,6 +3,7 @@ public import MartletBytes
 import MartletClocks
 public import MartletCoordination
 import MartletKafkaProtocol
+public import MartletQuotas
 
 /// The transactional ids of one partition of `__transaction_state`.
 public struct TransactionMachine: CoordinatorMachine {
@@ -25,7 +26,7 @@ public struct TransactionMachine: CoordinatorMachine {
     /// How many requests may wait for the markers of one transaction.
     private static let maximumWaiting = 256
 
-    public private(set) var transactions = TransactionTable()
+    public private(set) var transactions: TransactionTable
     /// Requests that wait for the markers of a prepared transaction, oldest first. Kafka has the client ask again
     /// instead, which costs a producer 20 ms and more between two transactions.
     private var waiting: [Name: [(command: TransactionCommand, token: ReplyToken)]] = [:]
@@ -37,12 +38,14 @@ public struct TransactionMachine: CoordinatorMachine {
     private let observer: (TransactionEvent) -> Void
 
     /// - Parameters:
+    ///   - budget: the memory that the ids of all machines of the broker may take.
     ///   - isReplicated: whether another broker can take the place of this coordinator.
     ///   - exists: whether the metadata has a partition.
     public init(
-        rules: TransactionRules, isReplicated: @escaping () -> Bool = { false },
+        rules: TransactionRules, budget: StateBudget, isReplicated: @escaping () -> Bool = { false },
         exists: @escaping (TopicPartition) -> Bool, observer: @escaping (TransactionEvent) -> Void
     ) {
+        transactions = TransactionTable(budget: budget)
         self.rules = rules
         self.isReplicated = isReplicated
         self.exists = exists
@@ -60,11 +63,11 @@ public struct TransactionMachine: CoordinatorMachine {
         case .wait: wait(command, token, &effects)
         case .change(var transaction, let reply):
             if transaction.state == .empty { transaction.beginEpoch(after: transactions[command.id]) }
-            guard hasCapacity(for: command.id, transaction) else {
-                observer(.full(command.id))
+            guard fitsBudget(transaction, after: command) else {
                 return effects.reply(token, .refused(.policyViolation))
             }
             change(command.id, to: transaction, &effects)
+            transactions.ledger.assign(command.id, to: command.owner)
             if case .initialize(nil, _, let client) = command.action, transaction.state == .prepareAbort {
                 effects.note(.fenced(command.id, transaction, by: client))
             }
@@ -144,10 +147,10 @@ public struct TransactionMachine: CoordinatorMachine {
         effects.write(TransactionRecord(id: Name(""), transaction: nil))
     }
 
-    /// New ids leave a quarter of the memory to the transactions of the others. Every transaction can end.
-    private func hasCapacity(for id: Name, _ transaction: Transaction) -> Bool {
-        if transaction.state == .ongoing { return transactions.byteCount < rules.maximumBytes }
-        return transactions.byteCount < rules.maximumBytes / 4 * 3 || transactions[id] != nil
+    /// Only a new id and added partitions need room, so every transaction can end.
+    private func fitsBudget(_ transaction: Transaction, after command: TransactionCommand) -> Bool {
+        let grows = transaction.state == .ongoing || transactions[command.id] == nil
+        return !grows || transactions.ledger.admits(command.id, for: command.owner)
     }
 
     /// Only the first moments after the decision are waited for, since a request keeps its connection busy, and that

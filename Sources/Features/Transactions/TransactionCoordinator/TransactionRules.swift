@@ -13,8 +13,6 @@ public struct TransactionRules: Sendable {
     public var maximumTimeout: Int64
     public var idExpiration: Int64
     public var idExpiryInterval: Int64
-    /// The memory for transactional ids, in bytes.
-    public var maximumBytes: Int
     public var verifiesPartitions: Bool
     public var fencesConnections: Bool
     /// Lower producer ids were given out before the cluster was restored from a backup.
@@ -27,7 +25,6 @@ public struct TransactionRules: Sendable {
         maximumTimeout = settings[.transactionMaxTimeoutMs]
         idExpiration = settings[.transactionalIdExpirationMs]
         idExpiryInterval = settings[.transactionRemoveExpiredTransactionCleanupIntervalMs]
-        maximumBytes = Int(settings[.transactionStateMaxBytes])
         verifiesPartitions = settings[.transactionPartitionVerificationEnable]
         fencesConnections = settings[.transactionConnectionFencingEnable]
     }

@@ -1,13 +1,16 @@
 public import MartletBytes
 import MartletCoordination
+import MartletQuotas
 
 /// The transactional ids of one coordinator. Changes can be reverted until they are committed.
 public struct TransactionTable: Sequence {
     private var transactions = RevertibleDictionary<Name, Transaction>()
     /// The ids whose state is open.
     public private(set) var open: Set<Name> = []
-    /// About the memory that the ids take.
-    public private(set) var byteCount = 0
+    /// Counts the memory of each id.
+    let ledger: StateLedger<Name>
+
+    init(budget: StateBudget) { ledger = StateLedger(budget: budget) }
 
     public var count: Int { transactions.current.count }
 
@@ -30,7 +33,7 @@ public struct TransactionTable: Sequence {
     }
 
     private mutating func changed(_ id: Name, from old: Transaction?, to new: Transaction?) {
-        byteCount += TransactionTable.size(id, new) - TransactionTable.size(id, old)
+        ledger.add(TransactionTable.size(id, new) - TransactionTable.size(id, old), to: id)
         if new?.state.isOpen == true { open.insert(id) } else { open.remove(id) }
     }
 

@@ -6,6 +6,7 @@ import MartletKafkaProtocol
 import MartletLogging
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 import MartletTransactionCoordinator
 
@@ -36,8 +37,9 @@ package final class TransactionCoordinatorService: ShardService {
         topics = shard.topics
         self.peers = peers
         host = TransactionHost(
-            rules: TransactionRules(view.liveSettings), partitions: partitions, writer: writer,
-            controllerChannel: shard.controllerChannel, peers: peers.map { $0.host })
+            rules: TransactionRules(view.liveSettings), budget: view.context.budgets.transactions,
+            partitions: partitions, writer: writer, controllerChannel: shard.controllerChannel,
+            peers: peers.map { $0.host })
         verifier = PartitionVerifier(view: view, host: host, topics: topics, writer: writer)
         verification = VerificationGuard(verifier: verifier, writer: writer)
         appender = TransactionalAppender(

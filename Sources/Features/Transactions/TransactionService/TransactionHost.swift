@@ -6,6 +6,7 @@ import MartletKafkaProtocol
 import MartletLogging
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 import MartletTransactionCoordinator
 
@@ -16,12 +17,12 @@ final class TransactionHost {
     /// Writes the markers of a prepared transaction, then notifies its coordinator.
     var sendMarkers: (Name, Transaction, LocalCoordinator<TransactionMachine>) -> Void = { _, _, _ in }
     private(set) var counts = TransactionCounts()
+    private let budget: StateBudget
     private let loop: EventLoop
     private let topics: TopicTable
     private let controllerChannel: ControllerChannel
     private let peers: Peers<TransactionHost>
     private let log = Logger(label: "transaction")
-    private var refusals = LogLimiter(interval: .seconds(10))
     private lazy var loads = CoordinatorLoadLog(on: loop) { [log] partitions, ids, duration in
         log.info(
             "loaded transaction coordinators",
@@ -29,10 +30,11 @@ final class TransactionHost {
     }
 
     init(
-        rules: TransactionRules, partitions: PartitionHost, writer: PartitionWriter,
+        rules: TransactionRules, budget: StateBudget, partitions: PartitionHost, writer: PartitionWriter,
         controllerChannel: ControllerChannel, peers: Peers<TransactionHost>
     ) {
         self.rules = rules
+        self.budget = budget
         self.controllerChannel = controllerChannel
         self.peers = peers
         loop = writer.loop
@@ -48,11 +50,8 @@ final class TransactionHost {
     }
 
     private func makeMachine(_ id: TopicPartition) -> TransactionMachine {
-        // The limit is for the whole cluster, so each coordinator gets an equal part.
-        var ownRules = rules
-        ownRules.maximumBytes /= max(topics[id.topic]?.partitions.count ?? 1, 1)
-        return TransactionMachine(
-            rules: ownRules,
+        TransactionMachine(
+            rules: rules, budget: budget,
             isReplicated: { [topics] in topics[id.topic]?.route(id.partition)?.state.replicas.count != 1 },
             exists: { [topics] in topics[$0.topic]?.route($0.partition) != nil },
             observer: { [unowned self] in handle($0, of: id.partition) })
@@ -89,14 +88,6 @@ final class TransactionHost {
                 metadata: [
                     "id": "\(id.shortened)", "client": "\(transaction.client.id)", "host": "\(transaction.client.host)",
                     "new_client": "\(other.id)", "new_host": "\(other.host)", "partitions": "\(transaction.partitions)",
-                ])
-        case .full(let id):
-            guard let suppressed = refusals.admit(at: loop.now) else { return }
-            log.error(
-                "refused a request: the memory for transactional ids is used up",
-                metadata: [
-                    "id": "\(id.shortened)", "suppressed": .init(suppressed),
-                    "advice": "raise martlet.transaction.state.max.bytes, or lower transactional.id.expiration.ms",
                 ])
         }
     }

@@ -7,6 +7,7 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLogStorage
 import MartletPartitions
+import MartletQuotas
 import MartletRecords
 import MartletRuntime
 import MartletTransactionCoordinator
@@ -144,21 +145,23 @@ final class TransactionalAppender {
     ///
     /// - Parameters:
     ///   - version: the version of TxnOffsetCommit.
+    ///   - owner: the user against whose budget the offsets count.
     ///   - bytes: the size of the request.
     func commit(
-        _ request: OffsetCommitRequest, version: Int16, for claim: TransactionClaim, bytes: Int,
+        _ request: OffsetCommitRequest, version: Int16, for claim: TransactionClaim, owner: StateOwner, bytes: Int,
         completion: @escaping (OffsetsOutcome) -> Void
     ) {
         peers.call(
             groups.shard(of: request.groupId),
             { appender, reply in
-                appender.commitHere(request, version: version, for: claim, bytes: bytes, completion: reply)
+                appender.commitHere(
+                    request, version: version, for: claim, owner: owner, bytes: bytes, completion: reply)
             },
             completion: completion)
     }
 
     private func commitHere(
-        _ request: OffsetCommitRequest, version: Int16, for claim: TransactionClaim, bytes: Int,
+        _ request: OffsetCommitRequest, version: Int16, for claim: TransactionClaim, owner: StateOwner, bytes: Int,
         completion: @escaping (OffsetsOutcome) -> Void
     ) {
         let coordinator: LocalCoordinator<GroupMachine>
@@ -169,7 +172,9 @@ final class TransactionalAppender {
             return
         }
         let write = {
-            coordinator.call(.commitPendingOffsets(request, of: claim.producer, version: version)) { result in
+            let command = GroupOperation.commitPendingOffsets(
+                request, of: claim.producer, version: version, owner: owner)
+            coordinator.call(command) { result in
                 switch result {
                 case .success(.commitOffsets(let response)): completion(.completed(response))
                 case .success: preconditionFailure("the coordinator replied to another command")

@@ -1,6 +1,7 @@
 import MartletAuthorization
 import MartletBytes
 import MartletMetadata
+import MartletQuotas
 import MartletRuntime
 
 /// The authenticated identity of a connection's peer, and how it authenticated.
@@ -11,6 +12,8 @@ package final class Login: Sendable {
     /// The SASL mechanism, or "SSL" for a certificate; nil if nothing was proved.
     package let mechanism: String?
     package let isByDelegationToken: Bool
+    /// The principal as budgets know it.
+    package let stateOwner: StateOwner
 
     package static let anonymous = Login(.anonymous, mechanism: nil)
 
@@ -21,6 +24,7 @@ package final class Login: Sendable {
         self.groups = groups
         self.mechanism = mechanism
         self.isByDelegationToken = isByDelegationToken
+        stateOwner = StateOwner(principal)
     }
 
     package func requester(at peer: SocketAddress) -> Requester {

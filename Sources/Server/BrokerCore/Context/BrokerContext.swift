@@ -4,6 +4,7 @@ import MartletEtcdGateway
 import MartletLogStorage
 import MartletObjectStorage
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 import MartletSASL
 
@@ -29,6 +30,8 @@ package final class BrokerContext: Sendable {
     /// Knows the connections of all listeners, so that the control plane can end them without the shards.
     package let gate = ConnectionGate()
     package let partitions: PartitionEnvironment
+    /// The memory for the state that clients cause.
+    package let budgets: StateBudgets
     /// Threads that salt passwords for the logins of outgoing connections.
     package let loginPool: BlockingPool
     /// A thread for searches whose cost a client chooses, so that nothing else waits for them.
@@ -47,7 +50,7 @@ package final class BrokerContext: Sendable {
     package init(
         configuration: BrokerConfiguration, build: BuildInfo, cluster: ClusterSettings?,
         makeEtcdClient: EtcdClientMaker?, makeObjectStore: ObjectStoreMaker?, status: BrokerStatus,
-        connectionLimit: Int, partitions: PartitionEnvironment,
+        connectionLimit: Int, partitions: PartitionEnvironment, budgets: StateBudgets,
         loginPool: BlockingPool, searches: BlockingPool, logins: BlockingPool, batchWorkers: BlockingPool,
         assignors: BlockingPool, metricsWriter: BlockingPool, kerberos: [KerberosAuthority]
     ) {
@@ -60,6 +63,7 @@ package final class BrokerContext: Sendable {
         self.status = status
         self.connectionLimit = connectionLimit
         self.partitions = partitions
+        self.budgets = budgets
         self.loginPool = loginPool
         self.searches = searches
         self.logins = logins

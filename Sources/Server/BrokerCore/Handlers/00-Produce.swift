@@ -5,6 +5,7 @@ import MartletCoordination
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletRecords
 import MartletReplication
 import MartletRuntime
@@ -108,10 +109,11 @@ enum ProduceHandler {
         }
         let host = context.shard.partitions
         let sessionNumber = context.session.identity.number
+        let owner = context.stateOwner
         pending.forEachDueBatch(on: host) { slot, topic, partition, records in
             let options = makeOptions(
-                forSlot: slot, in: pending, session: sessionNumber, prepared: prepared(slot, topic), records: records,
-                partition: partition, of: topic, on: host)
+                forSlot: slot, in: pending, session: sessionNumber, owner: owner, prepared: prepared(slot, topic),
+                records: records, partition: partition, of: topic, on: host)
             return append(records, to: partition, of: topic, options: options, on: host)
         }
         return .done
@@ -126,11 +128,12 @@ enum ProduceHandler {
         let host = context.shard.partitions
         let handler = context.shard.transactionalProduce
         let sessionNumber = context.session.identity.number
+        let owner = context.stateOwner
         var result = AppendResult.done
         pending.forEachDueBatch(on: host) { slot, topic, partition, records in
             let options = makeOptions(
-                forSlot: slot, in: pending, session: sessionNumber, prepared: prepared(slot, topic), records: records,
-                partition: partition, of: topic, on: host)
+                forSlot: slot, in: pending, session: sessionNumber, owner: owner, prepared: prepared(slot, topic),
+                records: records, partition: partition, of: topic, on: host)
             switch handler?.append(records, id: id, options: options, to: partition, of: topic, from: context.session) {
             case .accepted(let outcome)?:
                 return outcome
@@ -163,10 +166,11 @@ enum ProduceHandler {
     /// Returns how a slot's batch is appended, which includes whether it follows a refused batch.
     @inline(__always)
     private static func makeOptions(
-        forSlot slot: Int, in pending: PendingProduce, session: UInt64, prepared: PreparedBatch?,
+        forSlot slot: Int, in pending: PendingProduce, session: UInt64, owner: StateOwner, prepared: PreparedBatch?,
         records: UnsafeMutableRawBufferPointer, partition: Int32, of topic: TopicEntry, on host: PartitionHost
     ) -> ProduceOptions {
-        var options = pending.options(forSlot: slot, shard: host.peers.index, session: session, prepared: prepared)
+        var options = pending.options(
+            forSlot: slot, shard: host.peers.index, session: session, owner: owner, prepared: prepared)
         if !host.refusedBatches.isEmpty {
             markIfBehindRefusal(&options, records: records, partition: partition, of: topic, on: host)
         }

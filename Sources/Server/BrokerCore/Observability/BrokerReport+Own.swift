@@ -1,6 +1,7 @@
 import MartletDiskScheduler
 import MartletMetrics
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 
 extension BrokerReport {
@@ -27,6 +28,7 @@ extension BrokerReport {
         writeLoops(to: &writer)
         writeTickTimes(to: &writer)
         writeMemory(to: &writer)
+        writeStateBudgets(to: &writer)
         writer.begin("martlet_partitions", .gauge, "Open partitions.")
         for (index, shard) in shards.enumerated() {
             writer.sample(shard.partitionCount, [Dimension("shard", String(index))])
@@ -96,6 +98,13 @@ extension BrokerReport {
         writer.sample(budgets.values.reduce(0) { $0 + $1.used })
         writer.begin("martlet_memory_limit_bytes", .gauge, "Size of the memory budget for connections.")
         writer.sample(budgets.values.reduce(0) { $0 + $1.limit })
+    }
+
+    private func writeStateBudgets(to writer: inout ExpositionWriter) {
+        writer.begin("martlet_state_used_bytes", .gauge, "Estimated memory of the state that clients have caused.")
+        for kind in StateKind.allCases { writer.sample(budgets[kind].used, [Dimension("kind", kind.rawValue)]) }
+        writer.begin("martlet_state_limit_bytes", .gauge, "Budget of that state; new items are refused at half of it.")
+        for kind in StateKind.allCases { writer.sample(budgets[kind].limit, [Dimension("kind", kind.rawValue)]) }
     }
 
     /// Writes the metrics of the process under the customary names of Prometheus' clients, and its disk traffic under

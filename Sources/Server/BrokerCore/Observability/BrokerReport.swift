@@ -2,6 +2,7 @@ import MartletBytes
 import MartletKafkaProtocol
 import MartletMetrics
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 
 /// Writes some families of metrics. It runs on the blocking pool, from values that were collected before.
@@ -28,6 +29,7 @@ struct BrokerReport: Sendable {
     let directories: [String]
     /// Size and free space of each log directory's file system; nil where unknown.
     let spaces: [DirectorySpaces.Space?]
+    let budgets: StateBudgets
 
     /// The metrics in Prometheus' text format. Kafka's metrics come first, with the names that jmx_exporter's customary
     /// rules give to them; Martlet's own follow.

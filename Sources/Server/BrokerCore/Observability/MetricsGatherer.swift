@@ -126,7 +126,7 @@ package final class MetricsGatherer {
             stalls: StallReport(status.health, at: loop.now), recent: recent, phase: status.phase,
             troubles: status.troubles, logs: status.progress.logs,
             startSeconds: Double(status.startDuration.nanoseconds) / 1e9,
-            build: context.build, directories: context.directoryPaths, spaces: spaces.current)
+            build: context.build, directories: context.directoryPaths, spaces: spaces.current, budgets: context.budgets)
         respond { report.exposition(ProcessStatistics.current()) }
     }
 

@@ -1,7 +1,8 @@
 import MartletKafkaProtocol
 import MartletPartitions
+import MartletQuotas
 
-/// A batch or a producer's request that the broker has refused, and of which operators have to learn.
+/// A refusal of which operators have to learn: that of a batch, of a producer's request, or of state beyond a budget.
 package struct RefusedWrite: Equatable {
     private static let maximumReasonBytes = 500
 
@@ -28,6 +29,22 @@ package struct RefusedWrite: Equatable {
         self.init(topic: topic, error: outcome.error, reason: reason)
     }
 
+    /// Describes a response that has POLICY_VIOLATION. Returns nil unless its API adds state that has a budget.
+    init?(policyViolationIn reply: Reply) {
+        switch reply.key {
+        case .joinGroup, .syncGroup, .consumerGroupHeartbeat, .shareGroupHeartbeat, .streamsGroupHeartbeat,
+            .streamsGroupTopologyDescriptionUpdate, .offsetCommit, .txnOffsetCommit, .alterShareGroupOffsets:
+            self.init(topic: nil, error: .policyViolation, reason: StateKind.groups.refusalMessage)
+        case .initProducerId, .addOffsetsToTxn:
+            self.init(topic: nil, error: .policyViolation)
+        // Later versions come from a partition's leader, which reports the producer's batch itself.
+        case .addPartitionsToTxn where reply.version < 4:
+            self.init(topic: nil, error: .policyViolation)
+        default:
+            return nil
+        }
+    }
+
     private static func isReported(_ error: ErrorCode, expectsResponse: Bool) -> Bool {
         switch error {
         case .none, .notLeaderOrFollower, .leaderNotAvailable: false
@@ -52,6 +69,7 @@ package struct RefusedWrite: Equatable {
         case .invalidProducerEpoch, .producerFenced: "the producer was replaced, or its transaction has timed out"
         case .invalidTxnState, .transactionAbortable: "the partition is not in an open transaction of the producer"
         case .invalidProducerIdMapping: "the transactional id has expired, or belongs to another producer"
+        case .policyViolation: "\(StateKind.transactions.refusalMessage), or the transaction has too many partitions"
         case .unknownTopicOrPartition, .unknownTopicId: "the topic or the partition does not exist"
         case .kafkaStorageError: "the disk is full, or has failed"
         default: "the partition has not accepted the batch"

@@ -10,6 +10,9 @@ extension RequestContext {
 
     package var clientPort: UInt16 { access.peer.port }
 
+    /// The user against whose budgets the state counts that the request causes.
+    package var stateOwner: StateOwner { session.identity.login.stateOwner }
+
     /// The client's quota of request time; nil if it has none.
     package var requestQuota: ClientQuota? { session.usage.meter?.limits.request }
 }

@@ -114,7 +114,12 @@ package final class ClientSession: ConnectionHandler {
     ///
     /// - Parameter throttle: the pause that other quotas than that of request time demand.
     package func respond(to reply: Reply, with response: some KafkaResponse, throttle: Throttle = Throttle()) {
-        response.forEachError(in: reply.version) { count($0, in: reply.key) }
+        var violatesPolicy = false
+        response.forEachError(in: reply.version) { error in
+            count(error, in: reply.key)
+            if error == .policyViolation { violatesPolicy = true }
+        }
+        if violatesPolicy, let refusal = RefusedWrite(policyViolationIn: reply) { report(refusal) }
         if usage.meter != nil || throttle.ms > 0 {
             var throttle = throttle
             usage.countTime(into: &throttle, quotas: quotas)

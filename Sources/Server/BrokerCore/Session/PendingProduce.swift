@@ -2,6 +2,7 @@ import MartletBytes
 import MartletCollections
 import MartletKafkaProtocol
 import MartletPartitions
+import MartletQuotas
 import MartletRecords
 import MartletReplication
 import MartletRuntime
@@ -218,10 +219,12 @@ final class PendingProduce {
 
     /// Returns how a slot's batch is appended, with the token by which its acknowledgement finds the slot again.
     @inline(__always)
-    func options(forSlot slot: Int, shard: ShardIndex, session: UInt64, prepared: PreparedBatch?) -> ProduceOptions {
+    func options(forSlot slot: Int, shard: ShardIndex, session: UInt64, owner: StateOwner, prepared: PreparedBatch?)
+        -> ProduceOptions
+    {
         let token = AcknowledgementToken(
             shard: shard, slot: Int32(truncatingIfNeeded: slot), session: session, request: number)
-        return ProduceOptions(version: version, acks: acks, token: token, prepared: prepared)
+        return ProduceOptions(version: version, acks: acks, token: token, owner: owner, prepared: prepared)
     }
 
     @inline(never)

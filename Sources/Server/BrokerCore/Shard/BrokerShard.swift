@@ -130,7 +130,10 @@ package final class BrokerShard {
         let delta = update.delta
         environment.lostBrokers.update(from: view.image, to: delta.image, changed: delta.changedBrokers)
         let haveSettingsChanged = view.update(delta)
-        if haveSettingsChanged { connections.reconfigure() }
+        if haveSettingsChanged {
+            connections.reconfigure()
+            view.context.budgets.setLimit(view.configuration.current.quotas.stateBytes)
+        }
         environment.access.update(delta)
         if delta.clientQuotasChanged {
             environment.quotas.update(delta.image)

@@ -191,6 +191,9 @@ extension Log {
     /// How many producers the log knows.
     public var producerCount: Int { producers.entries.count }
 
+    /// The ids of the producers that the log remembers.
+    public var producerIDs: Set<Int64> { Set(producers.entries.keys) }
+
     /// Forgets producers silent for `limit` milliseconds (`producer.id.expiration.ms`) that have no transaction open.
     public func expireProducers(now: WallTime, after limit: Int64) { producers.expire(now: now, after: limit) }
 

@@ -11,10 +11,18 @@ struct ProducerEntry: Sendable {
 
 /// One batch of a producer.
 struct SequencedBatch: Sendable, Equatable {
+    // In this order the fields need no padding, which would be a fifth of a producer's memory.
     var lastSequence: Int32
-    var lastOffset: Int64
     var offsetDelta: Int32
+    var lastOffset: Int64
     var timestamp: Int64
+
+    init(lastSequence: Int32, lastOffset: Int64, offsetDelta: Int32, timestamp: Int64) {
+        self.lastSequence = lastSequence
+        self.lastOffset = lastOffset
+        self.offsetDelta = offsetDelta
+        self.timestamp = timestamp
+    }
 
     var firstOffset: Int64 { lastOffset - Int64(offsetDelta) }
 

@@ -173,6 +173,10 @@ struct ProducerState: Sendable {
         revertedEntries = revertedEntries.filter { $0.value.lastTimestamp > oldest }
         forget(
             entries.lazy.filter { $0.value.transactionStart == nil && $0.value.lastTimestamp <= oldest }.map(\.key))
+        // A dictionary never shrinks, so each partition would keep the memory of its largest flood.
+        if entries.count < entries.capacity / 4 {
+            entries = Dictionary(uniqueKeysWithValues: entries.map { ($0.key, $0.value) })
+        }
     }
 
     /// Adds an entry that was read from a snapshot.

@@ -2,6 +2,7 @@ import MartletBugInjection
 public import MartletBytes
 public import MartletDiskScheduler
 public import MartletFiles
+public import MartletQuotas
 public import MartletRuntime
 
 /// The immutable dependencies shared by the partitions of all shards.
@@ -27,12 +28,13 @@ public struct PartitionEnvironment: Sendable {
     public let openFileLimit: Int
     let fileLeases: FileLeases
     public let progress: OpeningProgress
+    /// The memory for what the leaders of all shards remember of producers.
+    let producerBudget: StateBudget
 
     public init(
         nodeID: NodeID, incarnationID: UUID, shardCount: Int, fileSystem: any FileSystem, pool: BlockingPool,
         movers: BlockingPool, compactors: BlockingPool, directories: [BrokerDirectory], diskThreads: [DiskThreads],
-        openFileLimit: Int,
-        progress: OpeningProgress
+        openFileLimit: Int, progress: OpeningProgress, producerBudget: StateBudget
     ) {
         self.nodeID = nodeID
         self.incarnationID = incarnationID
@@ -46,6 +48,7 @@ public struct PartitionEnvironment: Sendable {
         fileLeases = FileLeases(limit: Threshold.openLogFiles.isSmall ? 1 : openFileLimit / 8)
         self.openFileLimit = openFileLimit - fileLeases.limit
         self.progress = progress
+        self.producerBudget = producerBudget
     }
 
     /// The log directory that had the partition of this topic at the start; else one that had a partition of its name

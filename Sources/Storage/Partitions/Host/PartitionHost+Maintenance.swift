@@ -22,7 +22,10 @@ extension PartitionHost {
         resources.loop.repeat(every: .milliseconds(logs.producerIdExpirationCheckInterval)) { [unowned self] in
             let now = resources.loop.expiryTime
             let limit = resources.configuration.current.logs.producerIdExpiration
-            for hosted in topics.hosted { hosted.log.expireProducers(now: now, after: limit) }
+            for hosted in topics.hosted {
+                hosted.log.expireProducers(now: now, after: limit)
+                hosted.producerAccounting.reconcile()
+            }
         }
         resources.loop.repeat(every: PartitionHost.checkpointInterval) { [unowned self] in
             resources.disk.descriptors.trim()

@@ -7,6 +7,7 @@ public import MartletKafkaProtocol
 public import MartletLogStorage
 import MartletLogging
 import MartletMetadata
+import MartletQuotas
 public import MartletReplication
 import MartletRuntime
 
@@ -31,6 +32,8 @@ public final class HostedPartition {
     var status = PartitionStatus()
     /// The batches of producers and consumers, since this broker began to lead.
     var traffic: TrafficMeter
+    /// The producers that count against the broker's budget, by their ids: see `ProducerAccounting`.
+    var producerOwners: [Int64: StateOwner] = [:]
 
     init(
         _ replica: Partition, directory: DirectoryIndex, rules: PartitionRules, metrics: TopicMetrics,
@@ -108,6 +111,7 @@ public final class HostedPartition {
     func apply(_ assignment: ReplicaAssignment) -> RoleChange {
         let change = replica.apply(assignment, now: resources.loop.now, into: &resources.outcomes.acknowledgements)
         if change == .role { traffic = TrafficMeter(now: resources.loop.now) }
+        producerAccounting.reconcile()
         resources.loop.requestTick()
         return change
     }
@@ -118,6 +122,7 @@ public final class HostedPartition {
         replica.close(into: &resources.outcomes.acknowledgements)
         following.failAll()
         tail.clear()
+        producerAccounting.reconcile()
         resources.disk.descriptors.remove(log)
     }
 

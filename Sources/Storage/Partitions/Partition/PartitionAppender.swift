@@ -4,6 +4,7 @@ import MartletDiskScheduler
 import MartletFiles
 public import MartletKafkaProtocol
 import MartletLogStorage
+public import MartletQuotas
 public import MartletRecords
 public import MartletReplication
 import MartletRuntime
@@ -20,8 +21,13 @@ public struct ProduceOptions: Sendable {
     public var prepared: PreparedBatch?
     /// Whether the shard of the connection has lately refused an earlier batch of this producer: see `RefusedBatches`.
     public var followsRefusedBatch = false
+    /// The user against whose budget the batch's producer counts, if the log does not know it yet.
+    public var owner: StateOwner
 
-    public init(version: Int16, acks: Int16, token: AcknowledgementToken, prepared: PreparedBatch? = nil) {
+    public init(
+        version: Int16, acks: Int16, token: AcknowledgementToken, owner: StateOwner, prepared: PreparedBatch? = nil
+    ) {
+        self.owner = owner
         self.prepared = prepared
         self.version = version
         self.acks = acks
@@ -154,6 +160,11 @@ public struct PartitionAppender {
     private func stage(
         _ batch: StorableBatch, _ options: ProduceOptions, index: Int32, now: WallTime
     ) -> ProducedPartition {
+        if batch.header.hasProducerId, !resources.environment.producerBudget.isAmple {
+            let refusal = refuseIfOverBudget(
+                producerID: batch.header.producerId, of: options.owner, bytes: batch.bytes.count)
+            if let refusal { return refusal }
+        }
         var produced = ProducedPartition(index: index)
         produced.logStartOffset = hosted.log.logStartOffset
         let token = options.acks == 0 ? nil : options.token
@@ -161,6 +172,9 @@ public struct PartitionAppender {
         switch hosted.log.append(batch, leaderEpoch: hosted.replica.leaderEpoch, now: now) {
         case .appended(let appended):
             staged(appended, bytes: batch.bytes.count, token, level)
+            if batch.header.hasProducerId, hosted.log.producerCount != hosted.producerOwners.count {
+                hosted.producerAccounting.appended(producerID: batch.header.producerId, of: options.owner)
+            }
             produced.baseOffset = appended.baseOffset
             if hosted.rules.verification.timestampType == .logAppendTime {
                 produced.logAppendTimeMs = appended.maxTimestamp
@@ -181,6 +195,17 @@ public struct PartitionAppender {
             if error == .recordListTooLarge { produced.logStartOffset = -1 }
         }
         return produced
+    }
+
+    /// Refuses the batch of a producer that the log does not know, if the budget has no room for it.
+    @inline(never)
+    private func refuseIfOverBudget(producerID: Int64, of owner: StateOwner, bytes: Int) -> ProducedPartition? {
+        if hosted.producerAccounting.admits(producerID: producerID, of: owner) { return nil }
+        hosted.metrics.rejected(.policyViolation, bytes: bytes)
+        let message = StateKind.producers.refusalMessage
+        var refusal = ProducedPartition(index: hosted.id.partition, error: .policyViolation)
+        refusal.details = ProduceErrorDetails(message: message, reason: message)
+        return refusal
     }
 
     @inline(__always)

@@ -6,6 +6,7 @@ import MartletKafkaProtocol
 import MartletLogStorage
 import MartletLogging
 import MartletMetadata
+import MartletQuotas
 import MartletRecords
 import MartletReplication
 import MartletRuntime
@@ -20,6 +21,7 @@ final class PartitionResources {
     let codecs = CodecScratch()
     let tails = TailCache(capacity: 16 << 20)
     let refusedBatches: RefusedBatches
+    let producerLedger: StateLedger<ChargedProducer>
     var health: DirectoryHealth
     var members: ClusterMembers
     /// The newest metadata that the partitions have been given.
@@ -51,6 +53,7 @@ final class PartitionResources {
             openFiles: max(environment.openFileLimit / environment.shardCount, 16))
         disk = DiskScheduler(shard: loop, threads: environment.diskThreads, limits: limits)
         refusedBatches = RefusedBatches(loop: loop)
+        producerLedger = StateLedger(budget: environment.producerBudget)
         health = DirectoryHealth(count: environment.directories.count)
         members = ClusterMembers(node: environment.nodeID, incarnationID: environment.incarnationID)
     }

@@ -77,6 +77,11 @@ groups:
         for: 0s
         labels: {severity: ticket}
         annotations: {summary: 'writes were refused in the last 15 minutes, and a producer may have dropped their records: martlet doctor names the client and the reason'}
+      - alert: StateBudgetFills
+        expr: 'martlet_state_used_bytes / martlet_state_limit_bytes > 0.4'
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: 'clients have used 40 % of a budget for their state, and new groups, producers or transactional ids are refused at 50 %'}
       - alert: DiskFillsInHours
         expr: 'predict_linear(martlet_log_directory_usable_bytes[1h], 4 * 3600) < 0 and martlet_log_directory_usable_bytes / martlet_log_directory_size_bytes < 0.5'
         for: 10m

@@ -32,7 +32,9 @@ final class ClassicGroup {
     /// When the group entered this state, in milliseconds since 1970.
     private(set) var stateTimestamp: Int64?
     /// nil for a group that only stores offsets.
-    var protocolType: Name?
+    private(set) var protocolType: Name? {
+        didSet { byteCount += (protocolType?.byteCount ?? 0) - (oldValue?.byteCount ?? 0) }
+    }
     private(set) var generation: Int32 = 0
     private(set) var protocolName: Name?
     private(set) var leader: Name?
@@ -44,7 +46,7 @@ final class ClassicGroup {
     /// Member ids by the instance ids of static members.
     private(set) var instances: [Name: Name] = [:]
     /// Member ids that were handed out (KIP-394), and with which no member has joined yet.
-    var pendingMembers: Set<Name> = []
+    private(set) var pendingMembers: Set<Name> = []
     /// Members of this generation that have not sent SyncGroup yet.
     var pendingSync: Set<Name> = []
     /// Set while the first rebalance of an empty group waits for more members.
@@ -56,6 +58,12 @@ final class ClassicGroup {
     private var joinCount: UInt64 = 0
     /// Counts the group by its state; nil while the group is not in a machine's table.
     var tally: GroupTally?
+    /// The name under which `tally` counts the group.
+    var name: Name = ""
+    /// The memory of the members, the pending ones included.
+    private(set) var byteCount = 0 {
+        didSet { tally?.resized(name, by: byteCount - oldValue) }
+    }
 
     /// The first rebalance waits for `group.initial.rebalance.delay.ms`, and again as long as new members have joined
     /// meanwhile.
@@ -112,6 +120,7 @@ final class ClassicGroup {
     @discardableResult
     private func put(_ member: ClassicMember) -> ClassicMember? {
         let previous = members.updateValue(member, forKey: member.id)
+        byteCount += member.byteCount - (previous?.byteCount ?? 0)
         guard previous?.protocols != member.protocols else { return previous }
         if let previous { count(previous.protocols, change: -1) }
         count(member.protocols, change: 1)
@@ -138,14 +147,25 @@ final class ClassicGroup {
         if member.isJoining { joiningCount += 1 }
         if let instance = member.instanceID { instances[instance] = member.id }
         if leader == nil { leader = member.id }
-        pendingMembers.remove(member.id)
+        removePendingMember(member.id)
+    }
+
+    func addPendingMember(_ id: Name) {
+        let isNew = pendingMembers.insert(id).inserted
+        if isNew { byteCount += GroupSizes.pendingMember + id.byteCount }
+    }
+
+    func removePendingMember(_ id: Name) {
+        let removed = pendingMembers.remove(id)
+        if removed != nil { byteCount -= GroupSizes.pendingMember + id.byteCount }
     }
 
     @discardableResult
     func remove(_ id: Name) -> ClassicMember? {
-        pendingMembers.remove(id)
+        removePendingMember(id)
         pendingSync.remove(id)
         guard let member = members.removeValue(forKey: id) else { return nil }
+        byteCount -= member.byteCount
         count(member.protocols, change: -1)
         if member.isJoining { joiningCount -= 1 }
         if let instance = member.instanceID, instances[instance] == id { instances[instance] = nil }
@@ -158,6 +178,7 @@ final class ClassicGroup {
         guard var member = members.removeValue(forKey: old) else { return }
         member.id = new
         members[new] = member
+        byteCount += new.byteCount - old.byteCount
         if let instance = member.instanceID { instances[instance] = new }
         if leader == old { leader = new }
         if pendingSync.contains(old) {
@@ -268,6 +289,7 @@ final class ClassicGroup {
     /// Restores the group from its record.
     init(_ value: GroupMetadataValue) {
         protocolType = value.protocolType.isEmpty ? nil : Name(value.protocolType)
+        byteCount = value.protocolType.utf8.count
         generation = value.generation
         protocolName = value.protocol.map { Name($0) }
         leader = value.leader.map { Name($0) }

@@ -110,7 +110,7 @@ struct ClassicJoinHandler {
             guard group.pendingMembers.count < store.rules.maximumSize else {
                 return refuseFull(request, client: client, verb: "gave ids to", token: waiting.token, effects: &effects)
             }
-            group.pendingMembers.insert(id)
+            group.addPendingMember(id)
             effects.schedule(
                 .classicMember(request.group, member: id), after: Int64(request.sessionTimeoutMs))
             return effects.reply(

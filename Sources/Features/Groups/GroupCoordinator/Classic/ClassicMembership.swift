@@ -46,7 +46,7 @@ struct ClassicMembership {
             guard let current = group.instances[instance] else { return .unknownMemberId }
             id = current
         } else if group.pendingMembers.contains(id) {
-            group.pendingMembers.remove(id)
+            group.removePendingMember(id)
             effects.cancel(.classicMember(name, member: id))
             return .none
         }
@@ -77,7 +77,7 @@ struct ClassicMembership {
         // The group may have become a consumer group since the deadline was set.
         guard case .classic(let group) = store.groups[name] else { return }
         if group.pendingMembers.contains(id) {
-            group.pendingMembers.remove(id)
+            group.removePendingMember(id)
             return rebalancer.completeJoinIfAllJoined(groupID: name, group: group, effects: &effects)
         }
         guard let member = group[id], member.hasSession else { return }
@@ -109,8 +109,8 @@ struct ClassicMembership {
             if effects.deadline(of: timer) == nil { effects.schedule(timer, after: member.sessionTimeout) }
         }
         // Deadlines of handed-out ids may have passed while the group was a consumer group. Such ids are dropped.
-        group.pendingMembers = group.pendingMembers.filter {
-            effects.deadline(of: .classicMember(name, member: $0)) != nil
+        for id in group.pendingMembers where effects.deadline(of: .classicMember(name, member: id)) == nil {
+            group.removePendingMember(id)
         }
         let wait = max(group.rebalanceTimeout, GroupRules.minimumRetryDelay)
         if group.state == .preparing, effects.deadline(of: .classicJoin(name)) == nil {

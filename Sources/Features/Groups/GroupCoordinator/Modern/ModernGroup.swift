@@ -35,6 +35,8 @@ struct ModernGroup: Sendable, Equatable {
     private var patternUsers: PersistentMap<Name, Int> = [:]
     /// Whether the log has a partition metadata record of the group, which Kafka wrote up to 4.0.
     private(set) var hasPartitionsRecord = false
+    /// The memory of the members and the patterns.
+    private var membershipBytes = 0
 
     init(_ kind: GroupKind = .consumer, topology: StreamsTopology? = nil) {
         self.kind = kind
@@ -57,6 +59,13 @@ struct ModernGroup: Sendable, Equatable {
     // MARK: Reading
 
     var epoch: Int32 { assignment.epoch }
+
+    /// The memory of all that the members have added to the group.
+    var byteCount: Int {
+        // A topology is kept encoded, and decoded with its indexes.
+        let topologyBytes = 4 * (topology?.stored?.count ?? 0)
+        return membershipBytes + topologyBytes + (topologyDescription?.bytes.count ?? 0)
+    }
 
     var state: GroupAssignment.State { assignment.state }
 
@@ -138,6 +147,7 @@ struct ModernGroup: Sendable, Equatable {
         let old = members[id]
         if let instance = old?.metadata.instanceID, instances[instance] == id { instances[instance] = nil }
         members[id] = member
+        membershipBytes += (member?.byteCount ?? 0) - (old?.byteCount ?? 0)
         assignment.memberChanged(id, from: old?.current, to: member?.current)
         if let instance = member?.metadata.instanceID { instances[instance] = id }
         count(old?.metadata, change: -1, unless: member?.metadata)
@@ -188,9 +198,11 @@ struct ModernGroup: Sendable, Equatable {
                 return PartitionSet(rows.map { ($0.topicId, Set($0.partitions)) }) { $0.union($1) }
             }
         case .consumerPattern(_, let pattern, let value):
-            patterns[pattern] = value.map {
+            let resolved = value.map {
                 ResolvedPattern(topics: Set($0.topics.map { Name($0) }), version: $0.version, time: $0.timestamp)
             }
+            membershipBytes += (resolved?.topics.byteCount ?? 0) - (patterns[pattern]?.topics.byteCount ?? 0)
+            patterns[pattern] = resolved
         case .consumerPartitions: hasPartitionsRecord = true
         case .consumerGroup(_, nil), .offset, .classicGroup, .sharePartition, .lagChunk: break
         }

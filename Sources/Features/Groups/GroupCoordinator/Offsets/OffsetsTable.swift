@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletCoordination
 import MartletKafkaMessages
+import MartletQuotas
 
 /// The offset that a group has committed for a partition.
 struct CommittedOffset: Sendable, Equatable {
@@ -35,11 +36,17 @@ struct OffsetsTable {
     private(set) var groups: [Name: [Name: Partitions]] = [:]
     private var journal = UndoJournal<Change>()
     private(set) var count = 0
-    var pending = PendingOffsets()
+    var pending: PendingOffsets
+    private let ledger: GroupLedger
 
     private struct Change {
         let key: OffsetCommitKey
         let previous: CommittedOffset?
+    }
+
+    init(ledger: GroupLedger) {
+        self.ledger = ledger
+        pending = PendingOffsets(ledger: ledger)
     }
 
     subscript(group: Name, topic: Name, partition: Int32) -> CommittedOffset? { groups[group]?[topic]?[partition] }
@@ -87,15 +94,21 @@ struct OffsetsTable {
     private mutating func set(_ key: OffsetCommitKey, to value: CommittedOffset?) -> CommittedOffset? {
         let group = Name(key.group)
         let topic = Name(key.topic)
+        let topicBytes = GroupSizes.topic + topic.byteCount
         let previous: CommittedOffset?
         if let value {
             previous = groups[group, default: [:]][topic, default: [:]].updateValue(value, forKey: key.partition)
+            if previous == nil, groups[group]?[topic]?.count == 1 { ledger.add(topicBytes, to: group) }
         } else {
             previous = groups[group]?[topic]?.removeValue(forKey: key.partition)
-            if groups[group]?[topic]?.isEmpty == true { groups[group]?[topic] = nil }
+            if groups[group]?[topic]?.isEmpty == true {
+                groups[group]?[topic] = nil
+                ledger.add(-topicBytes, to: group)
+            }
             if groups[group]?.isEmpty == true { groups[group] = nil }
         }
         count += (value == nil ? 0 : 1) - (previous == nil ? 0 : 1)
+        ledger.add((value?.byteCount ?? 0) - (previous?.byteCount ?? 0), to: group)
         return previous
     }
 }

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletCoordination
 import MartletKafkaMessages
+import MartletQuotas
 
 /// The offsets of open transactions, until their markers (KIP-98). Changes can be reverted until they are committed.
 ///
@@ -26,6 +27,8 @@ struct PendingOffsets {
         /// Rises with the place in the log.
         let rank: Int
         let value: OffsetCommitValue
+
+        var byteCount: Int { GroupSizes.pendingOffset + value.metadata.utf8.count }
     }
 
     /// The offsets that all producers have for one key.
@@ -43,6 +46,9 @@ struct PendingOffsets {
     /// The keys under which `offsets` has an offset of each producer.
     private var byProducer: [Int64: Set<Key>] = [:]
     private var nextRank = 0
+    private let ledger: GroupLedger
+
+    init(ledger: GroupLedger) { self.ledger = ledger }
 
     var keys: some Collection<Key> { contests.current.keys }
 
@@ -50,8 +56,9 @@ struct PendingOffsets {
 
     mutating func add(_ value: OffsetCommitValue, for key: Key, of producerID: Int64, in version: StateVersion) {
         var contest = contests[key] ?? Contest(firstRank: nextRank)
-        let replaced = offsets.set(
-            Claim(key: key, producerID: producerID), Offset(rank: nextRank, value: value), in: version)
+        let offset = Offset(rank: nextRank, value: value)
+        let replaced = offsets.set(Claim(key: key, producerID: producerID), offset, in: version)
+        ledger.add(offset.byteCount - (replaced?.byteCount ?? 0), to: key.group)
         if replaced?.rank ?? -1 < contest.firstRank { contest.count += 1 }
         contests.set(key, contest, in: version)
         byProducer[producerID, default: []].insert(key)
@@ -76,6 +83,7 @@ struct PendingOffsets {
             guard let offset = offsets.set(Claim(key: key, producerID: marker.producer.id), nil, in: version) else {
                 preconditionFailure("the index names only keys with an offset of the producer")
             }
+            ledger.add(-offset.byteCount, to: key.group)
             guard var contest = contests[key], offset.rank >= contest.firstRank else { continue }
             if marker.isCommit, offset.rank >= contest.winningRank {
                 committed.append((key, offset.value))
@@ -95,7 +103,10 @@ struct PendingOffsets {
     mutating func revert(to version: StateVersion) {
         contests.revert(to: version) { _, _, _ in }
         var changed: [Claim] = []
-        offsets.revert(to: version) { claim, _, _ in changed.append(claim) }
+        offsets.revert(to: version) { [ledger] claim, undone, restored in
+            changed.append(claim)
+            ledger.add((restored?.byteCount ?? 0) - (undone?.byteCount ?? 0), to: claim.key.group)
+        }
         for claim in changed {
             if offsets[claim] != nil {
                 byProducer[claim.producerID, default: []].insert(claim.key)

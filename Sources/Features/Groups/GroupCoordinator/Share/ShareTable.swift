@@ -3,6 +3,7 @@ import MartletClocks
 import MartletCoordination
 import MartletKafkaMessages
 import MartletMetadata
+import MartletQuotas
 
 /// The delivery states of partitions in one share group.
 public typealias ShareStates = [TopicIDPartition: SharePartitionValue]
@@ -20,26 +21,32 @@ struct ShareTable {
 
     private(set) var groups: [Name: ShareStates] = [:]
     private var journal = UndoJournal<Change>()
+    private let ledger: GroupLedger
+
+    init(ledger: GroupLedger) { self.ledger = ledger }
 
     /// Replaces a state; nil deletes it.
     mutating func set(
         _ value: SharePartitionValue?, group: Name, partition: TopicIDPartition, in version: StateVersion
     ) {
         journal.append(Change(group: group, partition: partition, previous: groups[group]?[partition]), in: version)
-        groups.set(value, group: group, partition: partition)
+        replace(by: value, group: group, partition: partition)
     }
 
     mutating func commit(upTo version: StateVersion) { journal.commit(upTo: version) }
 
     mutating func revert(to version: StateVersion) {
-        journal.revert(to: version) { groups.set($0.previous, group: $0.group, partition: $0.partition) }
+        var undone: [Change] = []
+        journal.revert(to: version) { undone.append($0) }
+        for change in undone { replace(by: change.previous, group: change.group, partition: change.partition) }
     }
-}
 
-extension [Name: ShareStates] {
-    fileprivate mutating func set(_ value: SharePartitionValue?, group: Name, partition: TopicIDPartition) {
-        self[group, default: [:]][partition] = value
-        if value == nil, self[group]?.isEmpty == true { self[group] = nil }
+    private mutating func replace(by value: SharePartitionValue?, group: Name, partition: TopicIDPartition) {
+        let countBefore = groups[group]?.count ?? 0
+        groups[group, default: [:]][partition] = value
+        let count = groups[group]?.count ?? 0
+        if count == 0 { groups[group] = nil }
+        ledger.add((count - countBefore) * GroupSizes.deliveryState, to: group)
     }
 }
 

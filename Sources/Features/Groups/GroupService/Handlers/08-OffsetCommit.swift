@@ -57,31 +57,11 @@ package enum OffsetCommitHandler {
 }
 
 extension OffsetCommitResponse {
-    package static func refusal(of request: OffsetCommitRequest, _ error: ErrorCode) -> OffsetCommitResponse {
-        var response = OffsetCommitResponse()
-        response.topics = request.topics.map { .init($0, error) }
-        return response
-    }
-
     /// Returns this response with the rows of another one. Partitions of the same topic are put together.
     package func adding(_ other: OffsetCommitResponse) -> OffsetCommitResponse {
         guard !topics.isEmpty else { return other }
         var response = self
         response.topics.merge(other.topics)
         return response
-    }
-}
-
-extension OffsetCommitResponse.OffsetCommitResponseTopic {
-    init(_ topic: OffsetCommitRequest.OffsetCommitRequestTopic, _ error: ErrorCode) {
-        self.init()
-        name = topic.name
-        topicId = topic.topicId
-        partitions = topic.partitions.map { partition in
-            var row = OffsetCommitResponse.OffsetCommitResponsePartition()
-            row.partitionIndex = partition.partitionIndex
-            row.errorCode = error
-            return row
-        }
     }
 }

@@ -16,6 +16,7 @@ extension RequestContext {
     var client: GroupClient {
         GroupClient(
             version: version, clientID: request.clientID, host: "/\(session.connection.peer.hostText)",
+            owner: stateOwner,
             seesTopic: access.visibility(of: .topic))
     }
 

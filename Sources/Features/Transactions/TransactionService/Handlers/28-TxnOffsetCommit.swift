@@ -3,6 +3,7 @@ import MartletBrokerCore
 import MartletBytes
 import MartletController
 import MartletCoordination
+import MartletGroupCoordinator
 import MartletGroupService
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -44,7 +45,8 @@ enum TxnOffsetCommitHandler {
         let respond: (TxnOffsetCommitResponse) -> Void = context.respondLater()
         let version = context.version
         let bytes = context.request.body.count
-        transactions.appender.commit(commit, version: version, for: claim, bytes: bytes) { outcome in
+        let owner = context.stateOwner
+        transactions.appender.commit(commit, version: version, for: claim, owner: owner, bytes: bytes) { outcome in
             switch outcome {
             case .completed(let response): respond(TxnOffsetCommitResponse(refused.adding(response)))
             case .failed(.transactionAbortable) where version < 4: respond(failure(.invalidTxnState))

@@ -24,6 +24,8 @@ extension RequestContext {
         }
         let respond: (Response) -> Void = respondLater()
         let knowsProducerFenced = version >= fencedVersion
+        var command = command
+        command.owner = stateOwner
         transactions.host.call(command) { reply in
             if reply.error == .producerFenced, !knowsProducerFenced {
                 respond(response(.refused(.invalidProducerEpoch)))

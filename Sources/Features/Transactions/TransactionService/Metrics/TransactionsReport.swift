@@ -29,7 +29,6 @@ struct TransactionsReport: Sendable {
     var counts = TransactionCounts()
     var staleRequests = 0
     private(set) var ids = 0
-    private(set) var bytes = 0
     private(set) var open: [TransactionState: Int] = [:]
     private(set) var oldest: [OpenTransaction] = []
     private(set) var held: [HeldPartition] = []
@@ -39,7 +38,6 @@ struct TransactionsReport: Sendable {
     mutating func add(_ tables: [TransactionTable], at now: WallTime) {
         for table in tables {
             ids += table.count
-            bytes += table.byteCount
             for id in table.open {
                 guard let transaction = table[id] else { continue }
                 open[transaction.state, default: 0] += 1
@@ -73,10 +71,6 @@ extension [TransactionsReport] {
         writer.sample(sum(\.latePartitions))
         writer.begin("martlet_transactional_ids", .gauge, "Transactional ids that this broker coordinates.")
         writer.sample(sum(\.ids))
-        writer.begin(
-            "martlet_transaction_state_bytes", .gauge,
-            "What transactional ids count against martlet.transaction.state.max.bytes.")
-        writer.sample(sum(\.bytes))
         writer.begin("martlet_transactions_open", .gauge, "Transactions that have not all their markers yet, by state.")
         for state in TransactionState.allCases where state.isOpen {
             writer.sample(sum { $0.open[state] ?? 0 }, [Dimension("state", state.name)])

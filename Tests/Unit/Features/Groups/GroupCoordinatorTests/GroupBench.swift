@@ -4,6 +4,7 @@ import MartletCollections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletQuotas
 import MartletTestSupport
 import MartletTranscripts
 import Testing
@@ -19,6 +20,7 @@ final class GroupBench {
     private(set) var log: [GroupRecord] = []
     private(set) var responses: [UInt64: Result<GroupReply, CoordinatorFailure>] = [:]
     var now: Int64 = 1_000_000
+    let budget = StateBudget(limit: .max)
     /// Whether writes stay under way until `release`.
     var isHolding = false
     /// The size of a batch's records, in bytes, from which it takes no further decision.
@@ -37,7 +39,8 @@ final class GroupBench {
         self.patterns = patterns
         image = .empty
         coordinator = Coordinator(
-            GroupMachine(image: image, rules: rules, patterns: patterns, offload: offloaded.add), ids: ids.next)
+            GroupMachine(image: image, rules: rules, budget: budget, patterns: patterns, offload: offloaded.add),
+            ids: ids.next)
         coordinator.finishLoading(at: time)
     }
 
@@ -159,7 +162,8 @@ final class GroupBench {
     /// Returns a new coordinator that has loaded the log.
     func reloaded() -> Coordinator<GroupMachine> {
         let other = Coordinator(
-            GroupMachine(image: image, rules: rules, patterns: patterns, offload: offloaded.add), ids: ids.next)
+            GroupMachine(image: image, rules: rules, budget: budget, patterns: patterns, offload: offloaded.add),
+            ids: ids.next)
         for record in log { other.load(record) }
         return other
     }
@@ -230,6 +234,25 @@ final class GroupBench {
             }
         }
         #expect(machine.counts == counts)
+        checkLedger()
+    }
+
+    /// Whatever was changed or reverted, the ledger has the sizes of what is there now.
+    private func checkLedger() {
+        let store = machine.store
+        var bytes = 0
+        for (name, group) in store.groups.current {
+            bytes += group.byteCount(named: name)
+            guard case .classic(let classic) = group else { continue }
+            let memberBytes = classic.members.values.reduce(0) { $0 + $1.byteCount }
+            let pendingBytes = classic.pendingMembers.reduce(0) { $0 + GroupSizes.pendingMember + $1.byteCount }
+            #expect(classic.byteCount == memberBytes + pendingBytes + (classic.protocolType?.byteCount ?? 0))
+        }
+        for (topic, partitions) in store.offsets.groups.values.joined() {
+            bytes += GroupSizes.topic + topic.byteCount + partitions.values.reduce(0) { $0 + $1.byteCount }
+        }
+        for states in store.shares.groups.values { bytes += states.count * GroupSizes.deliveryState }
+        if store.offsets.pending.keys.isEmpty { #expect(store.ledger.byteCount == bytes) }
     }
 
     // MARK: Metadata

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletQuotas
 import Testing
 
 @testable import MartletCoordination
@@ -40,17 +41,17 @@ import Testing
     }
 
     @Test func aGroupThatSomebodyIsAboutToJoinStays() {
-        var table = GroupTable()
+        var table = GroupTable(ledger: GroupLedger(budget: bench.budget))
         table.found("g", in: .loaded.next)
         table.found("h", in: .loaded.next)
-        if case .classic(let group)? = table["g"] { group.pendingMembers = ["m"] }
+        if case .classic(let group)? = table["g"] { group.addPendingMember("m") }
         _ = table.revert(to: .loaded)
         #expect(table["g"] != nil && table["h"] == nil)
         #expect(table.stateCounts.classic == ["Empty": 1])
     }
 
     @Test func aGroupWhoseOffsetIsCommittedStays() {
-        var table = GroupTable()
+        var table = GroupTable(ledger: GroupLedger(budget: bench.budget))
         table.found("g", in: .loaded.next)
         table.commit(upTo: .loaded.next)
         _ = table.revert(to: .loaded.next)

@@ -44,7 +44,7 @@ import Testing
 
     private func play(_ story: StoryFile) throws -> Transcript {
         var adapter = TransactionTranscripts()
-        if story.name == "limits.txt" { (adapter.firstEpoch, adapter.rules.maximumBytes) = (32_765, 1_000) }
+        if story.name == "limits.txt" { (adapter.firstEpoch, adapter.budgetBytes) = (32_765, 1_300) }
         if story.name == "restore.txt" { adapter.beginAfterRestore() }
         adapter.isReplicated = story.name == "replicas.txt"
         return try story.play(adapter)

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletCoordination
 import MartletKafkaProtocol
+import MartletQuotas
 import MartletTranscripts
 
 @testable import MartletTransactionCoordinator
@@ -16,6 +17,7 @@ struct TransactionTranscripts: TranscriptAdapter {
     /// If set, `t` begins with producer 0 in this epoch.
     var firstEpoch: Int16?
     var isReplicated = false
+    var budgetBytes = Int.max
     private let news = News()
     private var producers: [String: ProducerIDAndEpoch] = [:]
     private var highestID: Int64 = 0
@@ -28,7 +30,8 @@ struct TransactionTranscripts: TranscriptAdapter {
 
     func makeMachine() -> TransactionMachine {
         var machine = TransactionMachine(
-            rules: rules, isReplicated: { isReplicated }, exists: { ["orders", "payments"].contains($0.topic) }
+            rules: rules, budget: StateBudget(limit: budgetBytes), isReplicated: { isReplicated },
+            exists: { ["orders", "payments"].contains($0.topic) }
         ) {
             [news] in
             switch $0 {
@@ -36,7 +39,6 @@ struct TransactionTranscripts: TranscriptAdapter {
             case .timedOut(let id, let transaction):
                 news.lines.append("\(id) of client \(transaction.client.id) timed out")
             case .fenced: break
-            case .full(let id): news.lines.append("no memory for \(id)")
             }
         }
         if let firstEpoch {

@@ -3,6 +3,7 @@ import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletQuotas
 import MartletTranscripts
 
 @testable import MartletGroupCoordinator
@@ -29,7 +30,9 @@ struct GroupTranscripts: TranscriptAdapter {
         var rebalance: Int32 = 20_000
     }
 
-    func makeMachine() -> GroupMachine { GroupMachine(image: image, rules: rules, patterns: PrefixPatterns()) }
+    func makeMachine() -> GroupMachine {
+        GroupMachine(image: image, rules: rules, budget: StateBudget(limit: .max), patterns: PrefixPatterns())
+    }
 
     mutating func command(_ line: inout TranscriptLine) throws(TranscriptError) -> GroupOperation {
         switch line.verb {

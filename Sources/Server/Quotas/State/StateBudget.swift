@@ -1,0 +1,79 @@
+public import Synchronization
+
+/// Limits one kind of state that clients cause, for a broker and for each user. All shards may use it at once.
+///
+/// A user's share is a part of the *available* amount, which is the limit without what all others hold. So a user who
+/// takes all of its share still leaves some to the next one, however many users there are.
+///
+/// A budget only counts and advises. Its caller asks before it lets a request add state, and counts whatever state
+/// there is, also beyond the limit. Shards do not wait for each other, so each may exceed a share by one request.
+public final class StateBudget: Sendable {
+    private static let countersPerRow = 1_024
+
+    @usableFromInline let atomicLimit: Atomic<Int>
+    @usableFromInline let atomicUsed = Atomic(0)
+    /// What users hold, as a count-min sketch of two rows. A dictionary would need a lock.
+    ///
+    /// Each user has one counter in each row, and holds at most the lower of the two. The chance that two given users
+    /// share both counters, and so their part of the budget, is one in a million.
+    private let counters = InlineArray<2_048, Atomic<Int>> { _ in Atomic(0) }
+
+    /// - Parameter limit: in the unit in which the caller counts, such as bytes.
+    public init(limit: Int) { atomicLimit = Atomic(limit) }
+
+    /// The amount beyond which nothing is admitted.
+    @inlinable public var limit: Int {
+        get { atomicLimit.load(ordering: .relaxed) }
+        set { atomicLimit.store(newValue, ordering: .relaxed) }
+    }
+
+    /// The amount that all users hold together.
+    @inlinable public var used: Int { atomicUsed.load(ordering: .relaxed) }
+
+    /// Whether less than half is used. A `StateLedger` admits everything then, so a request needs no other check.
+    @inlinable public var isAmple: Bool { used < limit / 2 }
+
+    /// Counts state that has appeared or, with a negative amount, has gone.
+    public func add(_ amount: Int, for owner: StateOwner) {
+        guard amount != 0 else { return }
+        atomicUsed.add(amount, ordering: .relaxed)
+        guard owner != .anonymous else { return }
+        let (first, second) = Self.counterIndexes(of: owner)
+        counters[first].add(amount, ordering: .relaxed)
+        counters[second].add(amount, ordering: .relaxed)
+    }
+
+    /// Whether a user may create a new group, producer or transactional id: it holds less than half of what is
+    /// available. The other half is kept for the growth of the existing ones, and for those that a failover brings.
+    public func admitsNewItem(of owner: StateOwner) -> Bool {
+        let held = held(by: owner)
+        return held < available(besides: held) / 2
+    }
+
+    /// Whether a further amount fits into a user's share, which is three quarters of what is available. Clients without
+    /// a login may use the whole budget.
+    public func hasRoom(for amount: Int, of owner: StateOwner) -> Bool {
+        let held = held(by: owner)
+        let available = available(besides: held)
+        let share = owner == .anonymous ? available : available - available / 4
+        return held + amount <= share
+    }
+
+    /// Clients without a login cannot be told from others, so all state counts as theirs.
+    private func held(by owner: StateOwner) -> Int {
+        guard owner != .anonymous else { return used }
+        let (first, second) = Self.counterIndexes(of: owner)
+        return min(counters[first].load(ordering: .relaxed), counters[second].load(ordering: .relaxed))
+    }
+
+    private func available(besides held: Int) -> Int {
+        let ofOthers = max(used - held, 0)
+        return limit - ofOthers
+    }
+
+    private static func counterIndexes(of owner: StateOwner) -> (first: Int, second: Int) {
+        let low = Int(owner.fingerprint & 0xFFFF)
+        let high = Int(owner.fingerprint >> 16)
+        return (low % countersPerRow, countersPerRow + high % countersPerRow)
+    }
+}

@@ -1,0 +1,42 @@
+/// The kinds of state that outlast a client's connection. Each has its own budget, so that a flood of one kind does not
+/// stop the others.
+public enum StateKind: String, CaseIterable, Sendable {
+    /// Groups with their members, offsets and delivery states.
+    case groups
+    /// What the partitions that the broker leads remember of idempotent producers.
+    case producers
+    /// Transactional ids with the partitions of their transactions.
+    case transactions
+
+    /// What a client and an operator are told of a request that the budget has refused.
+    public var refusalMessage: String {
+        "the user or the broker has used up its budget for \(rawValue) (martlet.state.max.bytes)"
+    }
+}
+
+/// A broker's budget of memory for each `StateKind`.
+public struct StateBudgets: Sendable {
+    public let groups: StateBudget
+    public let producers: StateBudget
+    public let transactions: StateBudget
+
+    /// - Parameter limit: the bytes of each budget.
+    public init(limit: Int) {
+        groups = StateBudget(limit: limit)
+        producers = StateBudget(limit: limit)
+        transactions = StateBudget(limit: limit)
+    }
+
+    public subscript(kind: StateKind) -> StateBudget {
+        switch kind {
+        case .groups: groups
+        case .producers: producers
+        case .transactions: transactions
+        }
+    }
+
+    /// Gives each budget another limit in bytes. State beyond a lower limit stays.
+    public func setLimit(_ limit: Int) {
+        for kind in StateKind.allCases { self[kind].limit = limit }
+    }
+}

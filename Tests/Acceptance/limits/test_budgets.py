@@ -1,0 +1,264 @@
+"""The state that clients cause has budgets, for the broker and for each user."""
+
+import asyncio
+import contextlib
+import json
+import re
+
+import pytest
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+
+from testkit import cli, clients, group_protocol, groups, http_api, wire
+from testkit.clusters import Cluster
+from testkit.hostile import MIB, Memory
+from testkit.http_api import Api
+from testkit.raw import Raw
+from testkit.record_batches import build_batch
+from testkit.secured import Secured
+from testkit.selection import need
+from testkit.tools import Tools
+from testkit.waiting import wait_for_value, wait_until
+
+pytestmark = pytest.mark.martlet
+
+BUDGET = 100_000
+PARTITIONS = 6
+POLICY_VIOLATION = 44
+SETTINGS = http_api.SETTINGS | {
+    "martlet.state.max.bytes": BUDGET,
+    "martlet.shards": 3,
+    "group.initial.rebalance.delay.ms": 0,
+    "offsets.topic.num.partitions": 3,
+    "transaction.state.log.num.partitions": 3,
+}
+
+
+@pytest.fixture
+def broker(make_broker):
+    broker = make_broker(settings=SETTINGS).start()
+    clients.create_topic(broker, "t", PARTITIONS)
+    return broker
+
+
+def plain(broker):
+    return {"bootstrap.servers": broker.address, "client.id": "leaky"}
+
+
+def used(broker, kind):
+    metrics = Api(broker).request("GET", "/metrics").read().decode()
+    return int(re.search(rf'^martlet_state_used_bytes{{kind="{kind}"}} (\d+)$', metrics, re.M)[1])
+
+
+def set_budget(broker, size):
+    cli.call(broker, "config", "set", "--broker", "default", f"martlet.state.max.bytes={size}")
+
+
+def refusals(doctor):
+    return [each for each in json.loads(doctor.stdout)["findings"] if each["code"] == "writes.refused"]
+
+
+def commit(client, group, partition=0):
+    """Commits an offset with 4 kB of metadata, and returns the error code."""
+    offset = TopicPartition("t", partition, 1, metadata="x" * 4_000)
+    with contextlib.closing(Consumer(client | {"group.id": group})) as consumer:
+
+        def attempt():
+            try:
+                consumer.commit(offsets=[offset], asynchronous=False)
+            except KafkaException as error:
+                return error.args[0]
+            return KafkaError(0)
+
+        return wait_for_value(attempt, lambda error: error.name() not in groups.NO_COORDINATOR_YET).code()
+
+
+def write(producer, partitions=range(PARTITIONS)):
+    """Writes a record to each partition, and returns the error codes."""
+    errors = set()
+    for partition in partitions:
+        producer.produce(
+            "t", "v", partition=partition, on_delivery=lambda error, _: errors.add(error.code() if error else 0)
+        )
+    assert producer.flush(60) == 0
+    return errors
+
+
+def idempotent(client):
+    return Producer(client | {"enable.idempotence": True, "retry.backoff.ms": 10})
+
+
+def begin_transactions(client, name):
+    """Returns the error code. librdkafka keeps asking for a refused id, and gives the last error at its timeout."""
+    producer = Producer(client | {"transactional.id": name + "x" * 15_000})
+
+    def attempt():
+        try:
+            producer.init_transactions(0.5)
+        except KafkaException as error:
+            return error.args[0].code()
+        return 0
+
+    return wait_for_value(attempt, lambda code: code in (0, POLICY_VIOLATION))
+
+
+def write_as(connection, producer_id, partitions=range(PARTITIONS)):
+    """Writes to each partition under an invented producer id, and returns the error codes."""
+    batch = build_batch(["v"], producer_id=producer_id, producer_epoch=0, sequence=0)
+    response = connection.call("Produce", 8, **wire.produce_values("t", dict.fromkeys(partitions, batch)))
+    return {row["errorCode"] for row in response["responses"][0]["partitionResponses"]}
+
+
+def flood(attempt):
+    """Calls `attempt` with 0, 1, 2 and so on, until it is refused. Returns how many were accepted."""
+    for number in range(100):
+        errors = attempt(number)
+        if errors != {0}:
+            assert errors - {0} == {POLICY_VIOLATION}
+            return number
+    raise AssertionError("nothing was refused")
+
+
+def flood_groups(client, prefix="app"):
+    return flood(lambda number: {commit(client, f"{prefix}-{number}")})
+
+
+def flood_producers(broker):
+    with contextlib.closing(Raw(broker)) as connection:
+        connection.client_id = "leaky"
+        return flood(lambda number: write_as(connection, 10**9 + number))
+
+
+def first_result(broker, group, protocol):
+    """What a new member gets first: the text of an error, or a record."""
+    settings = {"group.id": group, "group.protocol": protocol, "auto.offset.reset": "earliest"}
+    with contextlib.closing(Consumer(plain(broker) | settings)) as consumer:
+        consumer.subscribe(["t"])
+        message = consumer.poll(60)
+        return message.error().str() if message.error() else message.value()
+
+
+def test_new_groups_are_refused_and_existing_ones_go_on(broker):
+    assert write(Producer(plain(broker))) == {0}
+    assert flood_groups(plain(broker)) == 8
+    for protocol in ("classic", "consumer"):
+        assert "Policy violation" in first_result(broker, "new", protocol)
+    assert commit(plain(broker), "app-0", partition=1) == 0
+    assert first_result(broker, "app-1", "classic") == b"v"
+    assert first_result(broker, "app-2", "consumer") == b"v"
+
+    (finding,) = refusals(cli.run(broker, "doctor", "--json"))
+    assert "by client 'leaky'" in finding["what"] and "its budget for groups" in finding["what"]
+    assert "raise martlet.state.max.bytes" in finding["fix"]
+
+    cli.call(broker, "group", "delete", "app-3", "app-4", "app-5", "--yes")
+    assert commit(plain(broker), "new") == 0
+
+
+def test_new_producers_are_refused_and_existing_ones_go_on(broker):
+    existing = idempotent(plain(broker))
+    assert write(existing, range(3)) == {0}
+    assert flood_producers(broker) in (15, 16)
+    assert write(existing) == {0}
+    late = idempotent(plain(broker))
+    assert write(late) == {POLICY_VIOLATION}
+    assert write(Producer(plain(broker))) == {0}
+    (finding,) = refusals(cli.run(broker, "doctor", "--json"))
+    assert "to t by client 'leaky'" in finding["what"] and "its budget for producers" in finding["what"]
+
+    set_budget(broker, 2 * BUDGET)
+    assert write(late) == {0}
+
+
+def test_producers_that_expire_or_lose_their_topic_no_longer_count(make_broker):
+    broker = make_broker(settings=SETTINGS | {"producer.id.expiration.check.interval.ms": 50}).start()
+    clients.create_topic(broker, "t", PARTITIONS)
+    accepted = flood_producers(broker)
+    cli.call(broker, "topic", "delete", "t", "--yes")
+    assert used(broker, "producers") == 0
+    clients.create_topic(broker, "t", PARTITIONS)
+    assert flood_producers(broker) == accepted
+    cli.call(broker, "config", "set", "--broker", "default", "producer.id.expiration.ms=1")
+    wait_until(lambda: used(broker, "producers") == 0)
+
+
+def test_stored_state_is_loaded_and_served_beyond_the_budget(broker):
+    existing = idempotent(plain(broker))
+    assert write(existing) == {0}
+    group_count = flood_groups(plain(broker))
+    before = used(broker, "groups"), used(broker, "producers")
+    set_budget(broker, 1)
+    broker.restart_after_kill()
+    assert [commit(plain(broker), f"app-{number}") for number in range(group_count)] == [0] * group_count
+    assert write(existing) == {0}
+    assert (used(broker, "groups"), used(broker, "producers")) == before
+    assert commit(plain(broker), "new") == POLICY_VIOLATION
+
+
+def test_a_user_leaves_room_for_others(tmp_path):
+    settings = SETTINGS | {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "martlet.state.max.bytes": 60_000}
+    with Secured(tmp_path, settings) as broker:
+        broker.add_users("admin", "eve", "ann")
+        broker.call("topic", "create", "t", "--partitions", "30")
+        eve, ann = (broker.client("SASL_PLAINTEXT", user) | {"client.id": f"{user}-app"} for user in ("eve", "ann"))
+
+        assert flood_groups(eve) == 5
+        assert commit(ann, "billing") == 0
+        assert flood(lambda _: write(idempotent(eve), range(30))) == 2
+        assert write(idempotent(ann)) == {0}
+        assert flood(lambda number: {begin_transactions(eve, f"app-{number}")}) == 2
+        assert begin_transactions(ann, "billing") == 0
+
+        found = [finding["what"] for finding in refusals(broker.run("doctor", "--json"))]
+        assert found and all("by client 'eve-app' (User:eve at" in each for each in found)
+
+
+@pytest.mark.nightly
+def test_state_counts_only_on_its_leader(tmp_path):
+    with Cluster(tmp_path, SETTINGS | {"offsets.topic.replication.factor": 3}) as cluster:
+        clients.create_topic(cluster, "t", PARTITIONS, replicas=3)
+        assert write(idempotent(plain(cluster))) == {0}
+        assert [commit(plain(cluster), f"app-{number}") for number in range(6)] == [0] * 6
+
+        def totals():
+            return [sum(used(each, kind) for each in cluster.brokers) for kind in ("groups", "producers")]
+
+        before = totals()
+        assert before[1] == PARTITIONS * 512
+        for node, broker in enumerate(cluster.brokers, 1):
+            cluster.call("cluster", "demote", str(node))
+            wait_until(lambda broker=broker: used(broker, "groups") + used(broker, "producers") == 0)
+            wait_for_value(totals, lambda found: found == before)
+            cluster.call("cluster", "demote", str(node), "--undo")
+
+
+@pytest.mark.nightly
+def test_javas_clients_show_the_refusal(broker):
+    tools = Tools(need("KAFKA_HOME"), broker)
+    flood_groups(plain(broker))
+    flood_producers(broker)
+    target = ["--bootstrap-server", broker.address, "--topic", "t"]
+    assert "its budget for producers" in tools.run("kafka-console-producer", *target, text="v\n")
+    consume = ["kafka-console-consumer", *target, "--from-beginning", "--max-messages", 1]
+    assert "do not satisfy the configured policy" in tools.run(*consume, "--group", "new")
+    modern = ["--command-property", "group.protocol=consumer"]
+    assert "its budget for groups" in tools.run(*consume, *modern, "--group", "new")
+    assert "Processed a total of 1 messages" in tools.run(*consume, "--group", "app-0")
+
+
+@pytest.mark.nightly
+def test_50_000_groups_fit_the_default_and_take_no_more_than_they_are_charged(make_broker):
+    broker = make_broker(settings=http_api.SETTINGS | {"log.flush.interval.messages": 1 << 62}).start()
+    clients.create_topic(broker, "t", 10)
+
+    async def commit_all():
+        connection = await group_protocol.Connection.open(broker)
+        for number in range(200):
+            await group_protocol.ready(connection, f"group-{number:06}")
+        first = group_protocol.commit_frame("group-000000", "t", dict.fromkeys(range(10), 0))
+        frames = (first.replace(b"group-000000", b"group-%06d" % number) for number in range(50_000))
+        responses = {response async for response in connection.pour(frames, 256)}
+        return [group_protocol.commit_errors(wire.parse("OffsetCommit", 8, response)) for response in responses]
+
+    with Memory(broker, "50,000 groups with ten offsets") as memory:
+        assert asyncio.run(commit_all()) == [{0}]
+    assert memory.growth < used(broker, "groups") < 224 * MIB

@@ -1,0 +1,95 @@
+import MartletBytes
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletQuotas
+import Testing
+
+@testable import MartletGroupCoordinator
+
+/// What a machine does while its budget is exceeded. `GroupBench` checks in each test that the memory is counted correctly.
+@Suite struct GroupAdmissionTests {
+    private let bench = GroupBench()
+    private let client = GroupClient(version: 5, clientID: "client", host: "/127.0.0.1", owner: .anonymous)
+    private let topicID: UUID
+
+    init() throws { topicID = try bench.create("t", partitions: 2) }
+
+    private func commitRequest(group: String = "g", partition: Int32 = 0, metadata: String = "") -> OffsetCommitRequest
+    {
+        let row = OffsetCommitRequest.OffsetCommitRequestPartition(
+            partitionIndex: partition, committedMetadata: metadata)
+        return OffsetCommitRequest(groupId: group, topics: [.init(name: "t", partitions: [row])])
+    }
+
+    /// Asks the budget about a command, without handling it.
+    private func isRefused(_ command: GroupOperation) -> Bool {
+        GroupAdmission(store: bench.machine.store).refusal(of: command) != nil
+    }
+
+    @Test func storedOffsetsAreReplacedAndNoneAreAdded() throws {
+        try bench.call(.commitOffsets(commitRequest(), client))
+        bench.budget.limit = 1
+        try bench.failOver()
+        #expect(!isRefused(.commitOffsets(commitRequest(metadata: "short"), client)))
+        #expect(isRefused(.commitOffsets(commitRequest(metadata: String(repeating: "x", count: 4_000)), client)))
+        #expect(isRefused(.commitOffsets(commitRequest(partition: 1), client)))
+
+        guard case .commitOffsets(let response)? = try bench.call(.commitOffsets(commitRequest(group: "h"), client))
+        else { throw BenchError.noResponse }
+        #expect(response.topics.flatMap(\.partitions).map(\.errorCode) == [.policyViolation])
+        #expect(bench.machine.store.groups["h"] == nil)
+    }
+
+    @Test func aMirrorIsNeverRefused() {
+        bench.budget.limit = 1
+        let mirror = GroupClient(version: 9, clientID: "mirror", host: "", owner: nil)
+        #expect(!isRefused(.commitOffsets(commitRequest(), mirror)))
+    }
+
+    @Test func aTransactionsOffsetsCountUntilItsMarker() {
+        var pending = PendingOffsets(ledger: bench.machine.store.ledger)
+        let key = PendingOffsets.Key(group: "g", topic: "t", partition: 0)
+        pending.add(OffsetCommitValue(), for: key, of: 7, in: .loaded)
+        #expect(bench.budget.used == GroupSizes.pendingOffset)
+        let marker = TransactionMarker(producer: .init(id: 7, epoch: 0), isCommit: false, coordinatorEpoch: 0)
+        _ = pending.end(by: marker, in: .loaded)
+        #expect(bench.budget.used == 0)
+    }
+
+    @Test func aClassicMemberJoinsAgainAndNoOtherOne() throws {
+        let member = ClassicClient(bench, ["t"])
+        try member.join()
+        bench.budget.limit = 1
+        #expect(!isRefused(.joinGroup(member.joinRequest, client)))
+        #expect(!isRefused(.syncGroup(member.syncRequest([member.id: [1, 2, 3]]), client)))
+        #expect(isRefused(.syncGroup(member.syncRequest([member.id: Array(repeating: 0, count: 9_000)]), client)))
+        #expect(isRefused(.joinGroup(ClassicClient(bench, ["t"]).joinRequest, client)))
+        let manyTopics = (0..<500).map { "topic-\($0)" }
+        #expect(isRefused(.joinGroup(ClassicClient(bench, manyTopics, id: member.id).joinRequest, client)))
+    }
+
+    @Test func aModernMemberStaysAndLeavesAndNoOtherOneJoins() throws {
+        let member = ConsumerClient(bench, "a")
+        try member.join(["t"])
+        bench.budget.limit = 1
+        let manyTopics = (0..<500).map { "topic-\($0)" }
+        #expect(!isRefused(.consumerGroupHeartbeat(member.request(), client)))
+        #expect(!isRefused(.consumerGroupHeartbeat(member.joinRequest(["t"]), client)))
+        #expect(!isRefused(.consumerGroupHeartbeat(member.request { $0.memberEpoch = -1 }, client)))
+        #expect(isRefused(.consumerGroupHeartbeat(member.request { $0.subscribedTopicNames = manyTopics }, client)))
+        #expect(isRefused(.consumerGroupHeartbeat(ConsumerClient(bench, "b").joinRequest(["t"]), client)))
+    }
+
+    @Test func aStoredDeliveryStateIsClaimedAndNoneIsAdded() throws {
+        let stored = TopicIDPartition(topicID: topicID, partition: 0)
+        let other = TopicIDPartition(topicID: topicID, partition: 1)
+        try bench.call(.shareState("q", .alter([ShareReset(partition: stored, offset: 0)])))
+        bench.budget.limit = 1
+        let start = SharePartitionValue(startingAt: 0)
+        #expect(!isRefused(.shareState("q", .claim(stored, start, createsGroup: false), owner: .anonymous)))
+        #expect(!isRefused(.shareState("q", .write(stored, start), owner: .anonymous)))
+        #expect(isRefused(.shareState("q", .claim(other, start, createsGroup: false), owner: .anonymous)))
+        #expect(isRefused(.shareState("r", .alter([ShareReset(partition: stored, offset: 0)]), owner: .anonymous)))
+    }
+}
