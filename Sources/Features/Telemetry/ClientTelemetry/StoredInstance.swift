@@ -23,6 +23,8 @@ package struct StoredInstance: Sendable {
     package let client: ClientInstance
     let subscriptionID: Int32
     private let intervalMs: Int64
+    /// When it has pushed first, under any assignment.
+    let firstReportedAt: MonotonicTime
     /// When it has pushed last.
     package private(set) var reportedAt = MonotonicTime.zero
     /// Why the last push was refused; nil if it was not.
@@ -31,8 +33,9 @@ package struct StoredInstance: Sendable {
     private var seriesBytes = 0
     private var hasValues = false
 
-    init(client: ClientInstance, assignment: Assignment) {
+    init(client: ClientInstance, assignment: Assignment, firstReportedAt: MonotonicTime) {
         self.client = client
+        self.firstReportedAt = firstReportedAt
         subscriptionID = assignment.id
         intervalMs = assignment.intervalMs
     }

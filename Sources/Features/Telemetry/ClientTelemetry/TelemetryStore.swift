@@ -9,6 +9,16 @@ package struct TelemetryStore {
         let principal: String
     }
 
+    /// What one user has in the store.
+    private struct Holding {
+        /// The instance that has been silent longest is the last one.
+        var keys: [Key] = []
+        var bytes = 0
+
+        /// The user's part of the store's instances or of its bytes, whichever is larger, from 0 to 1.
+        var part: Double { max(Double(keys.count) / Double(maximumInstances), Double(bytes) / Double(maximumBytes)) }
+    }
+
     static let maximumInstances = 4_096
     private static let maximumBytes = 64 << 20
 
@@ -29,8 +39,9 @@ package struct TelemetryStore {
         now: MonotonicTime
     ) -> PushRefusal? {
         let key = Key(id: client.id, principal: client.principal)
-        var instance = StoredInstance(client: client, assignment: assignment)
         let previous = remove(key)
+        var instance = StoredInstance(
+            client: client, assignment: assignment, firstReportedAt: previous?.firstReportedAt ?? now)
         if let previous, previous.subscriptionID == assignment.id { instance = previous }
         instance.record(push, now: now)
         makeRoom(forBytes: instance.bytes)
@@ -45,12 +56,21 @@ package struct TelemetryStore {
         for key in expired.keys { remove(key) }
     }
 
+    /// While the store is full, forgets the instance that has been silent longest among those of the user who takes the
+    /// largest part of it.
     private mutating func makeRoom(forBytes needed: Int) {
         func isFull() -> Bool { stored.count >= Self.maximumInstances || bytes + needed > Self.maximumBytes }
         guard isFull() else { return }
-        let oldestFirst = stored.map { (key: $0.key, time: $0.value.reportedAt) }.sorted { $0.time < $1.time }
-        for (key, _) in oldestFirst where isFull() {
-            remove(key)
+        var holdings: [String: Holding] = [:]
+        for (key, instance) in stored.sorted(by: { $0.value.reportedAt > $1.value.reportedAt }) {
+            holdings[key.principal, default: Holding()].keys.append(key)
+            holdings[key.principal]?.bytes += instance.bytes
+        }
+        while isFull(), let user = holdings.max(by: { $0.value.part < $1.value.part })?.key {
+            guard let key = holdings[user]?.keys.last else { return }
+            holdings[user]?.keys.removeLast()
+            let removed = remove(key)
+            holdings[user]?.bytes -= removed?.bytes ?? 0
             evictions += 1
         }
     }

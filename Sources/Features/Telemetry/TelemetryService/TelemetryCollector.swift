@@ -53,15 +53,8 @@ final class TelemetryCollector {
                 "martlet_telemetry_evictions_total", .counter,
                 "Client instances whose metrics were forgotten for lack of room.")
             writer.sample(evictions)
-            Self.writeValues(of: Self.exported(current, limit: maximumClients), to: &writer)
+            Self.writeValues(of: current.longestKnown(limit: maximumClients), to: &writer)
         }
-    }
-
-    /// Chooses the same instances in each scrape. Of two users with one instance id it takes one, because Prometheus
-    /// refuses a series that occurs twice.
-    private static func exported(_ instances: [StoredInstance], limit: Int) -> [StoredInstance] {
-        let byID = Dictionary(instances.map { ($0.client.id, $0) }) { first, _ in first }
-        return Array(byID.values.sorted { $0.client.id < $1.client.id }.prefix(limit))
     }
 
     private static func writeValues(of instances: [StoredInstance], to writer: inout ExpositionWriter) {

@@ -34,7 +34,7 @@ enum DescribeClientTelemetryHandler {
             let instances = collector.store.instances.filter { $0.client.clientID == clientID }
             reply(instances.filter { owner == nil || $0.client.principal == owner })
         } completion: { instances in
-            let newest = instances.sorted { $0.reportedAt > $1.reportedAt }.prefix(maximumInstances)
+            let newest = instances.newest(limit: maximumInstances)
             response.instances = newest.map { describe($0, now: now, wallTime: wallTime) }
             response.omittedInstances = Int32(instances.count - newest.count)
             respond(response)

@@ -161,6 +161,22 @@ private func refusal(of payload: [UInt8], codec: Int8 = 0) -> ErrorCode? {
         #expect(store.instances.isEmpty)
     }
 
+    @Test func anotherUsersFloodNeitherDisplacesNorHidesAnInstance() {
+        var store = TelemetryStore()
+        let empty = read([])
+        _ = store.record(empty, of: makeClient(number: 7), assignment: everything, now: 0)
+        for number in 0..<TelemetryStore.maximumInstances + 3 {
+            _ = store.record(
+                empty, of: makeClient(number: UInt64(number), user: "User:eve"), assignment: everything,
+                now: MonotonicTime(milliseconds: Int64(number) + 1))
+        }
+        let instances = Array(store.instances)
+        #expect(instances.newest(limit: 3).map(\.client.principal) == ["User:eve", "User:ann", "User:eve"])
+        // Eve has an instance with the id 7 too.
+        #expect(instances.longestKnown(limit: 5).map(\.client.id.low) == [7, 4, 5, 6, 8])
+        #expect(instances.longestKnown(limit: 1).map(\.client.principal) == ["User:ann"])
+    }
+
     @Test func anotherUserCannotOverwriteAnInstance() {
         var store = TelemetryStore()
         _ = store.record(read(OTLP.gauge("a", .double(1))), of: makeClient(), assignment: everything, now: 0)
