@@ -63,10 +63,6 @@ enum Exceptions {
             "Sources/Server/BrokerCore/Context/Renewable.swift",
             "any thread takes the newest certificate, once for a connection"
         ),
-        (
-            "Sources/Features/Shares/ShareService/Sessions/ShareSessions.swift",
-            "one count of the sessions of all shards"
-        ),
         ("Sources/Server/Quotas/State/StateBudget.swift", "counts of the state that clients cause on all shards"),
         ("Sources/Support/MartletLogging/", "levels that can be changed while the program runs"),
         ("Sources/Support/BugInjection/", "which bug is on, only in a build with PLANTED_BUGS"),

@@ -14,7 +14,7 @@ from testkit.hostile import MIB, Memory
 from testkit.http_api import Api
 from testkit.raw import Raw
 from testkit.record_batches import build_batch
-from testkit.secured import Secured
+from testkit.secured import Secured, password_of
 from testkit.selection import need
 from testkit.tools import Tools
 from testkit.waiting import wait_for_value, wait_until
@@ -24,6 +24,7 @@ pytestmark = pytest.mark.martlet
 BUDGET = 100_000
 PARTITIONS = 6
 POLICY_VIOLATION = 44
+SESSION_LIMIT_REACHED = 133
 SETTINGS = http_api.SETTINGS | {
     "martlet.state.max.bytes": BUDGET,
     "martlet.shards": 3,
@@ -210,6 +211,29 @@ def test_a_user_leaves_room_for_others(tmp_path):
 
         found = [finding["what"] for finding in refusals(broker.run("doctor", "--json"))]
         assert found and all("by client 'eve-app' (User:eve at" in each for each in found)
+
+
+def test_a_user_leaves_share_sessions_to_others(tmp_path):
+    settings = SETTINGS | {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512", "martlet.sasl.plain.without.tls": "true"}
+    with Secured(tmp_path, settings | {"group.share.max.share.sessions": 8, "group.share.max.size": 8}) as broker:
+        broker.add_users("admin", "eve", "ann")
+        broker.port = broker.ports["SASL_PLAINTEXT"]
+
+        def log_in(user):
+            connection = Raw(broker)
+            connection.call("SaslHandshake", 1, mechanism="PLAIN")
+            secret = f"\0{user}\0{password_of(user)}".encode()
+            assert connection.call("SaslAuthenticate", 1, authBytes=secret)["errorCode"] == 0
+            return connection
+
+        def open_session(connection, member):
+            return connection.call("ShareFetch", 1, groupId="g", memberId=member, shareSessionEpoch=0)["errorCode"]
+
+        with contextlib.closing(log_in("eve")) as eve, contextlib.closing(log_in("ann")) as ann:
+            assert [open_session(eve, f"eve-{number}") for number in range(7)] == [0] * 6 + [SESSION_LIMIT_REACHED]
+            assert open_session(ann, "ann") == 0
+        (finding,) = refusals(broker.run("doctor", "--json"))
+        assert "User:eve" in finding["what"] and "group.share.max.share.sessions" in finding["what"]
 
 
 @pytest.mark.nightly

@@ -52,6 +52,8 @@ struct RefusedWriteSummary {
             Find the program that keeps using a new group.id, producer or transactional.id, and correct it. Then delete \
             its groups or let its ids expire. If all that state is needed, raise martlet.state.max.bytes.
             """
+        case .shareSessionLimitReached:
+            "Close the workers that are not needed, or raise group.share.max.share.sessions."
         case .messageTooLarge where key.topic == nil:
             "Send smaller requests, or raise socket.request.max.bytes and max.message.bytes."
         default:

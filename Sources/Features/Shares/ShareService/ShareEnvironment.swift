@@ -57,7 +57,6 @@ final class ShareEnvironment {
 
 /// The settings of the broker and of all groups, as far as they concern deliveries.
 struct ShareSettings {
-    let maximumSessions: Int
     /// In milliseconds: how long a response waits for its state to be stored.
     let writeTimeout: Int64
     let maximumRequestBytes: Int
@@ -68,7 +67,6 @@ struct ShareSettings {
 
     init(_ view: ClusterView) {
         let live = view.liveSettings
-        maximumSessions = Int(live[.groupShareMaxShareSessions])
         writeTimeout = live[.shareCoordinatorWriteTimeoutMs]
         maximumRequestBytes = Int(live[.socketRequestMaxBytes])
         deadLetterPrefix = live[.errorsDeadletterqueueTopicNamePrefix]

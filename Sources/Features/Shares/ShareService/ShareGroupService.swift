@@ -1,5 +1,6 @@
 import MartletBrokerCore
 import MartletBytes
+import MartletConfiguration
 import MartletController
 import MartletCoordination
 import MartletGroupCoordinator
@@ -26,13 +27,16 @@ package final class ShareGroupService: ShardService {
     private var lastFetchNumber: UInt64 = 0
     private var deletionCheck = DeletionCheck()
 
-    package static func makeShared(_: BrokerContext) -> ShareSessionCounts { ShareSessionCounts() }
+    /// Makes the budget for the number of share sessions.
+    package static func makeShared(_ context: BrokerContext) -> StateBudget {
+        StateBudget(limit: Int(context.configuration.settings[.groupShareMaxShareSessions]))
+    }
 
-    package init(shard: ShardContext, shared counts: ShareSessionCounts, peers: Peers<ShareGroupService>) {
+    package init(shard: ShardContext, shared sessionBudget: StateBudget, peers: Peers<ShareGroupService>) {
         self.peers = peers
         groups = shard.service(GroupCoordinatorService.self)
         host = ShareHost(ShareEnvironment(shard: shard, peers: peers))
-        sessions = ShareSessions(counts: counts, environment: host.environment)
+        sessions = ShareSessions(budget: sessionBudget, environment: host.environment)
         shard.environment.closeObservers.append { [sessions] in sessions.connectionClosed($0) }
         shard.loop.repeat(every: .seconds(10)) { [unowned self] in
             resumeIdleStates()

@@ -4,6 +4,7 @@ import MartletCollections
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 
 /// The partitions of a fetch session (KIP-227), or of requests without a session.
 ///
@@ -25,6 +26,8 @@ final class FetchContext {
     }
     /// The only principal that may use the session; nil without an authorizer.
     var owner: Principal?
+    /// The user against whose share of the cache the session counts.
+    var stateOwner = StateOwner.anonymous
     /// The generation of the ACLs. A change marks all partitions dirty, so that the client learns of a lost permission.
     var aclGeneration = 0 {
         didSet { if aclGeneration != oldValue { partitions.all.forEach(markDirty) } }

@@ -2,10 +2,12 @@ import MartletClocks
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 
 /// The incremental fetch sessions of one shard (KIP-227). Their number and memory are limited. If the cache is full, a
 /// new session replaces one that has been idle for two minutes, and a follower's also replaces a consumer's. If there
-/// is none to replace, the client is served without a session.
+/// is none to replace, the client is served without a session. For a consumer with a login, the cache is full when its
+/// user's share is.
 struct FetchSessionCache {
     /// Approximate limit of the memory of all sessions in a cluster without partitions. Without it a client could fill the
     /// memory, as it may name partitions that do not exist.
@@ -19,20 +21,23 @@ struct FetchSessionCache {
     private static let finalEpoch: Int32 = -1
 
     /// The number of partitions that the cluster has.
-    var clusterPartitionCount = 0
+    var clusterPartitionCount = 0 {
+        didSet { memory.limit = Self.maximumMemoryBytes + clusterPartitionCount * Self.memoryBytesPerPartition }
+    }
     private var sessions: [Int32: FetchContext] = [:]
     /// How many sessions were evicted for new ones.
     private(set) var evictions = 0
-    /// The approximate memory of all sessions.
-    private(set) var memoryBytes = 0
-    private let capacity: Int
+    /// Counts the sessions.
+    private let slots: StateBudget
+    /// Counts the approximate memory of the sessions.
+    private let memory = StateBudget(limit: FetchSessionCache.maximumMemoryBytes)
     private let evictableAfter: Interval
     private let shard: Int32
     private let shardCount: Int32
 
     /// A session ID modulo the number of shards is the shard's index, so that two shards never choose the same ID.
     init(capacity: Int, shard: Int, shardCount: Int, evictableAfter: Interval = .seconds(120)) {
-        self.capacity = capacity
+        slots = StateBudget(limit: capacity)
         self.evictableAfter = evictableAfter
         self.shard = Int32(shard)
         self.shardCount = Int32(shardCount)
@@ -40,9 +45,8 @@ struct FetchSessionCache {
 
     var count: Int { sessions.count }
 
-    private var memoryLimit: Int {
-        FetchSessionCache.maximumMemoryBytes + clusterPartitionCount * FetchSessionCache.memoryBytesPerPartition
-    }
+    /// The approximate memory of all sessions.
+    var memoryBytes: Int { memory.used }
 
     /// The number of partitions in all sessions.
     var partitionCount: Int { sessions.values.reduce(0) { $0 + $1.partitions.all.count } }
@@ -76,7 +80,8 @@ struct FetchSessionCache {
 
     mutating func remove(_ id: Int32) {
         guard let session = sessions.removeValue(forKey: id) else { return }
-        memoryBytes -= session.memoryBytes
+        slots.add(-1, for: session.stateOwner)
+        memory.add(-session.memoryBytes, for: session.stateOwner)
         session.close()
     }
 
@@ -85,21 +90,24 @@ struct FetchSessionCache {
     mutating func update(_ context: FetchContext, targets: [FetchTarget], forgotten: [FetchKey]) -> Bool {
         let before = context.memoryBytes
         context.update(targets, forgotten: forgotten)
-        guard context.isSession else { return true }
-        memoryBytes += context.memoryBytes - before
-        guard memoryBytes > memoryLimit, context.memoryBytes > before else { return true }
-        remove(context.id)
-        return false
+        let addedBytes = context.memoryBytes - before
+        guard context.isSession, addedBytes != 0 else { return true }
+        let fits = addedBytes < 0 || memory.hasRoom(for: addedBytes, of: context.stateOwner)
+        memory.add(addedBytes, for: context.stateOwner)
+        if !fits { remove(context.id) }
+        return fits
     }
 
     /// Opens a session for these partitions. Returns nil if the cache is full of sessions that are in use.
     mutating func open(
-        for targets: [FetchTarget] = [], usesTopicIDs: Bool, isPrivileged: Bool, now: MonotonicTime,
-        using generator: inout some RandomNumberGenerator
+        for targets: [FetchTarget] = [], usesTopicIDs: Bool, isPrivileged: Bool, user: StateOwner = .anonymous,
+        now: MonotonicTime, using generator: inout some RandomNumberGenerator
     ) -> FetchContext? {
-        guard capacity > 0 else { return nil }
+        guard slots.limit > 0 else { return nil }
+        // Followers may use the whole cache.
+        let owner = isPrivileged ? .anonymous : user
         let wanted = targets.reduce(0) { $0 + $1.memoryBytes }
-        while sessions.count >= capacity || memoryBytes + wanted > memoryLimit {
+        while !slots.hasRoom(for: 1, of: owner) || !memory.hasRoom(for: wanted, of: owner) {
             guard let victim = sessionToEvict(forFollower: isPrivileged, now: now) else { return nil }
             remove(victim.id)
             evictions += 1
@@ -110,7 +118,9 @@ struct FetchSessionCache {
             id = draw * shardCount + shard
         } while sessions[id] != nil
         let session = FetchContext(id: id, usesTopicIDs: usesTopicIDs, isPrivileged: isPrivileged, now: now)
+        session.stateOwner = owner
         sessions[id] = session
+        slots.add(1, for: owner)
         return session
     }
 

@@ -81,7 +81,8 @@ enum FetchHandler {
         case .sessionless: break
         case .new:
             fetchSession = manager.sessions.open(
-                for: targets, usesTopicIDs: usesTopicIDs, isPrivileged: isFollower, now: now, using: &manager.random)
+                for: targets, usesTopicIDs: usesTopicIDs, isPrivileged: isFollower, user: context.stateOwner,
+                now: now, using: &manager.random)
         }
         let connection = context.session.identity.number
         let fetchContext =

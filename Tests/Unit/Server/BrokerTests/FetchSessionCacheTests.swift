@@ -1,7 +1,9 @@
 import MartletBytes
 import MartletClocks
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletTestSupport
 import Testing
 
@@ -13,6 +15,18 @@ import Testing
     {
         var generator = SystemRandomNumberGenerator()
         return cache.open(usesTopicIDs: false, isPrivileged: isPrivileged, now: now, using: &generator)
+    }
+
+    @Test func aUserLeavesSessionsToOthersAndReplacesItsIdleOnes() {
+        var cache = FetchSessionCache(capacity: 8, shard: 0, shardCount: 1)
+        var generator = SystemRandomNumberGenerator()
+        func opens(_ name: String, now: MonotonicTime) -> Bool {
+            let user = StateOwner(.user(name))
+            return cache.open(usesTopicIDs: false, isPrivileged: false, user: user, now: now, using: &generator) != nil
+        }
+        #expect((0..<8).count { _ in opens("eve", now: 0) } == 6)
+        #expect(opens("ann", now: 1))
+        #expect(opens("eve", now: 200_000))
     }
 
     @Test func epochsFollowOneAnother() throws {

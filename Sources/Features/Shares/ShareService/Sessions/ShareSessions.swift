@@ -4,9 +4,9 @@ import MartletController
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 import MartletShareDelivery
-import Synchronization
 
 /// A member of a share group, as the holder of locks.
 struct ShareMember: Hashable, Sendable {
@@ -18,15 +18,12 @@ struct ShareMember: Hashable, Sendable {
     var isSessionless: Bool { session == nil }
 }
 
-/// What the share sessions of all shards have together.
-package final class ShareSessionCounts: Sendable {
-    fileprivate let sessions = Atomic(0)
-}
-
 /// The partitions that a member fetches from this broker (KIP-932).
 final class ShareSession {
     let member: ShareMember
     let owner: ActingUser
+    /// The same user, as the budgets of sessions know it.
+    fileprivate lazy var stateOwner = StateOwner(owner.principal)
     /// The epoch that the next request must have.
     fileprivate var epoch: Int32 = 1
     /// The partitions to fetch from. They take turns at being the first, so that a busy one starves no other.
@@ -67,18 +64,17 @@ final class ShareSession {
 /// The share sessions that the connections of one shard have opened. A session ends with its connection, and releases
 /// its records.
 final class ShareSessions {
-    /// The most partitions that all of this shard's sessions may know together.
-    private static let maximumPartitions = 500_000
-
-    private let counts: ShareSessionCounts
+    /// Counts the sessions of all shards.
+    private let sessionBudget: StateBudget
+    /// Counts the partitions that this shard's sessions know.
+    private let partitionBudget = StateBudget(limit: 500_000)
     private let environment: ShareEnvironment
     /// The open sessions, by group and member id: `session` is nil in the keys.
     private var sessions: [ShareMember: ShareSession] = [:]
     private var byConnection: [UInt64: Set<ShareMember>] = [:]
-    private var partitionCount = 0
 
-    init(counts: ShareSessionCounts, environment: ShareEnvironment) {
-        self.counts = counts
+    init(budget: StateBudget, environment: ShareEnvironment) {
+        sessionBudget = budget
         self.environment = environment
     }
 
@@ -104,11 +100,13 @@ final class ShareSessions {
         }
         let countBefore = session.known.count
         let hasNewPartitions = session.update(adding: added, forgetting: request.fetch?.forgotten ?? [])
-        partitionCount += session.known.count - countBefore
-        let isOverLimit = partitionCount > Self.maximumPartitions || session.known.count > context.limits.partitions
-        if hasNewPartitions, isOverLimit {
+        guard hasNewPartitions else { return (session, hasNewPartitions) }
+        let addedCount = session.known.count - countBefore
+        let hasRoom = partitionBudget.hasRoom(for: addedCount, of: session.stateOwner)
+        partitionBudget.add(addedCount, for: session.stateOwner)
+        guard hasRoom, session.known.count <= context.limits.partitions else {
             close(session)
-            throw ShareError(.shareSessionLimitReached)
+            throw refuse(context, because: "the share sessions of the user or the broker have too many partitions")
         }
         return (session, hasNewPartitions)
     }
@@ -146,8 +144,8 @@ final class ShareSessions {
         guard request.fetch != nil else { throw ShareError(.invalidShareSessionEpoch) }
         guard request.partitions.allSatisfy(\.acknowledgements.isEmpty) else { throw ShareError(.invalidRequest) }
         let earlier = sessions[key]
-        guard earlier != nil || counts.sessions.load(ordering: .relaxed) < environment.settings.maximumSessions else {
-            throw ShareError(.shareSessionLimitReached)
+        guard earlier != nil || sessionBudget.hasRoom(for: 1, of: context.stateOwner) else {
+            throw refuse(context, because: "the user or the broker has used up group.share.max.share.sessions")
         }
         let connection = context.session.identity.ordinal
         let member = ShareMember(group: key.group, id: key.id, session: connection)
@@ -158,9 +156,15 @@ final class ShareSessions {
         }
         sessions[key] = session
         byConnection[connection, default: []].insert(key)
-        partitionCount += session.known.count
-        counts.sessions.add(1, ordering: .relaxed)
+        partitionBudget.add(session.known.count, for: session.stateOwner)
+        sessionBudget.add(1, for: session.stateOwner)
         return session
+    }
+
+    /// Tells operators that a session has no room, and returns the error for its client.
+    private func refuse(_ context: RequestContext, because reason: String) -> ShareError {
+        context.session.report(RefusedWrite(topic: nil, error: .shareSessionLimitReached, reason: reason))
+        return ShareError(.shareSessionLimitReached)
     }
 
     /// Finds an open session, checks the request's epoch, and moves on to the next.
@@ -182,7 +186,7 @@ final class ShareSessions {
         guard sessions[key] === session, let connection = session.member.session else { return }
         sessions[key] = nil
         byConnection[connection]?.remove(key)
-        partitionCount -= session.known.count
-        counts.sessions.subtract(1, ordering: .relaxed)
+        partitionBudget.add(-session.known.count, for: session.stateOwner)
+        sessionBudget.add(-1, for: session.stateOwner)
     }
 }
