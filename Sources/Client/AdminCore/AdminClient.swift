@@ -11,6 +11,7 @@ public struct AdminClient {
     public var settings: SettingsAdmin { SettingsAdmin(client: client) }
     public var topics: TopicAdmin { TopicAdmin(client: client) }
     public var transactions: TransactionAdmin { TransactionAdmin(client: client) }
+    package var queues: QueueAdmin { QueueAdmin(client: client) }
     package var usage: UsageAdmin { UsageAdmin(client: client) }
 }
 

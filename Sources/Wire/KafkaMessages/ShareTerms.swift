@@ -25,6 +25,11 @@ public enum DeadLetterHeader: String, CaseIterable, Sendable {
     public init?(key: some Collection<UInt8>) { self.init(rawValue: String(decoding: key, as: UTF8.self)) }
 }
 
+/// Whether a setting of a group concerns only share groups. A name with such a setting is reserved for a share group.
+public func isShareGroupSetting(_ name: String) -> Bool {
+    ["share.", "martlet.share.", "errors.deadletterqueue."].contains { name.hasPrefix($0) }
+}
+
 /// The group whose offsets say which dead letters of a share group have been sent back.
 public func redriveProgressGroup(of shareGroup: String) -> String { "\(shareGroup).redrive" }
 

@@ -1,7 +1,6 @@
 """The position of a share group when a log loses records, a topic gets partitions, or the group is reset."""
 
 import shutil
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -123,10 +122,10 @@ def test_no_skipped_job_is_delivered_after_a_reset(broker, queue):
     assert finish(broker, 1) == [4]
 
 
-def test_a_reset_wakes_a_waiting_worker(broker, queue):
+def test_a_reset_brings_jobs_back_at_a_leader_that_has_the_old_position_loaded(broker, queue):
     add(broker, [0])
     finish(broker, 1)
-    with ThreadPoolExecutor() as pool:
-        waiting = pool.submit(Api(broker).post, "/topics/jobs/jobs", group="workers", waitMs=20_000)
-        reset(queue, "--topic", "jobs", "--to-earliest")
-        assert column(waiting.result()["records"], "value") == ["0"]
+    assert queues.offered(broker) == []
+    reset(queue, "--topic", "jobs", "--to-earliest")
+    jobs = Api(broker).post("/topics/jobs/jobs", group="workers", waitMs=20_000)["records"]
+    assert column(jobs, "value") == ["0"]

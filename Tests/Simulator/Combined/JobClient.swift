@@ -100,14 +100,16 @@ struct JobClient {
     func reset(_ partition: TopicPartition, to offset: Int64) throws {
         let errors: [ClientError] = try client.call { [group] links, done in
             let groups = links.client.admin.groups
-            groups.planReset(of: group, in: [], to: .listed([partition: offset]), onMissingGroup: {}) { result in
-                switch result {
-                case .failure(let error): done(.failure(error))
-                case .success(.failure(let refusal)):
-                    done(.failure(ClientError(.broker(.invalidRequest), "\(refusal)")))
-                case .success(.success(let moves)): groups.reset(group, by: moves, completion: done)
-                }
-            }
+            groups.planReset(
+                of: group, in: [], to: .listed([partition: offset]),
+                completion: { result in
+                    switch result {
+                    case .failure(let error): done(.failure(error))
+                    case .success(.failure(let refusal)):
+                        done(.failure(ClientError(.broker(.invalidRequest), "\(refusal)")))
+                    case .success(.success(let plan)): groups.reset(by: plan, completion: done)
+                    }
+                })
         }
         if let error = errors.first { throw NotYet(error.message) }
     }

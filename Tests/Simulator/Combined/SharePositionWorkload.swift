@@ -9,7 +9,7 @@ import MartletRuntime
 /// A share group that is reset, and whose topic gets more partitions and loses committed records by unclean elections.
 ///
 /// Offsets are given out again here, so a job is known by its number. Each job that is still in the log at the end of a life must have
-/// been delivered, unless a reset has skipped it. The worker has no session, so the group can be reset at any time.
+/// been delivered, unless a reset has skipped it. The worker has no session, so the group can be reset whenever it holds no lock.
 final class SharePositionWorkload {
     /// The only topic of the run that may lose committed records. No mirror copies it.
     static let topic = "unclean.jobs"

@@ -89,11 +89,12 @@ struct GroupOffsetReset {
         }
         let planned = orFail(completion) { (plan: GroupAdmin.OffsetPlan) in
             switch plan {
-            case .success(let moves):
+            case .success(let plan):
+                let moves = plan.moves
                 session.warn(moves.compactMap { move in move.note.map { "\(move.partition): \($0)" } })
                 for move in moves where move.isAfterLastRecord { warnOfEnd(of: move.partition, in: session) }
                 if executes {
-                    execute(moves, for: name, in: session, completion: completion)
+                    execute(plan, in: session, completion: completion)
                 } else {
                     completion(.success(moves))
                 }
@@ -102,6 +103,9 @@ struct GroupOffsetReset {
                     "Assignments can only be reset if the group '\(name)' is inactive, but the current state is \(group.state)."
                 )
                 completion(.success([]))
+            case .failure(.otherType):
+                groups.writeError("Group \(name) is not a consumer group.")
+                completion(.success([]))
             case .failure(.noOffsets): completion(.success([]))
             case .failure(.emptyList):
                 groups.writeError("No reset plan for group \(name) found")
@@ -109,7 +113,7 @@ struct GroupOffsetReset {
             case .failure(let error): session.refuse("\(error)", nil)
             }
         }
-        session.admin.groups.planReset(of: name, in: topics, to: offsets, onMissingGroup: {}, completion: planned)
+        session.admin.groups.planReset(of: name, requiredType: .consumer, in: topics, to: offsets, completion: planned)
     }
 
     /// Kafka's tool prints this on standard output. Here it stays out of an export, which could not be read again otherwise.
@@ -120,11 +124,10 @@ struct GroupOffsetReset {
     }
 
     private func execute(
-        _ moves: [OffsetMove], for name: String, in session: ClusterSession,
-        completion: @escaping AdminCompletion<[OffsetMove]>
+        _ plan: ResetPlan, in session: ClusterSession, completion: @escaping AdminCompletion<[OffsetMove]>
     ) {
-        session.admin.groups.reset(name, by: moves) { result in
-            completion(result.flatMap { errors in errors.first.map(Result.failure) ?? .success(moves) })
+        session.admin.groups.reset(by: plan) { result in
+            completion(result.flatMap { errors in errors.first.map(Result.failure) ?? .success(plan.moves) })
         }
     }
 

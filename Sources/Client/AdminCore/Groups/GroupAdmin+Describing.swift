@@ -20,6 +20,17 @@ extension DescribedGroupRow {
 }
 
 extension GroupAdmin {
+    /// As `describe`, but completes with nil if there is no such group.
+    package func find(_ name: String, completion: @escaping AdminCompletion<GroupDescription?>) {
+        describe(name) { result in
+            switch result {
+            case .success(let group): completion(.success(group))
+            case .failure(let error) where error.code == .broker(.groupIdNotFound): completion(.success(nil))
+            case .failure(let error): completion(.failure(error))
+            }
+        }
+    }
+
     /// Describes a group of any kind.
     public func describe(_ name: String, completion: @escaping (Result<GroupDescription, ClientError>) -> Void) {
         func ask<Request: KafkaRequest>(

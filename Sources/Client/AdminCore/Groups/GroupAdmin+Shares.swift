@@ -143,13 +143,28 @@ extension GroupAdmin {
         }
     }
 
-    /// For a group without members. -1 deletes a position.
-    func setStartOffsets(
-        of group: String, to offsets: [TopicPartition: Int64],
+    /// Reads those of a name's own settings that concern share groups. The group need not exist.
+    package func shareSettings(of group: String, completion: @escaping AdminCompletion<[String: String]>) {
+        let described = orFail(completion) { (settings: [DescribedSetting]) in
+            var values: [String: String] = [:]
+            for setting in settings where setting.isOwn(of: .group(group)) && isShareGroupSetting(setting.name) {
+                values[setting.name] = setting.value
+            }
+            completion(.success(values))
+        }
+        client.admin.settings.describe(of: [.group(group)]) { described($0[0]) }
+    }
+
+    /// Sets the start offsets of a share group that is not in use. -1 deletes a position.
+    ///
+    /// - Parameter keepsPositions: whether only missing positions are set. The group may then be in use.
+    package func setStartOffsets(
+        of group: String, to offsets: [TopicPartition: Int64], keepsPositions: Bool = false,
         completion: @escaping AdminCompletion<[TopicPartition: Result<Void, ClientError>]>
     ) {
         var request = AlterShareGroupOffsetsRequest()
         request.groupId = group
+        request.keepsPositions = keepsPositions
         request.topics = Dictionary(grouping: offsets, by: \.key.topic).map { name, entries in
             var topic = AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic()
             topic.topicName = name

@@ -3,6 +3,27 @@ import MartletKafkaClientCore
 import MartletKafkaProtocol
 import MartletTextFormats
 
+/// The two ways in which a group keeps its position.
+package enum GroupType: String, CaseIterable, Sendable {
+    /// It commits offsets. Classic groups and streams groups do so too.
+    case consumer
+    /// It has a start offset in each partition.
+    case share
+}
+
+/// The new offsets of a group.
+package struct ResetPlan: Equatable {
+    package let group: String
+    package let type: GroupType
+    package let moves: [OffsetMove]
+
+    package init(group: String, type: GroupType, moves: [OffsetMove]) {
+        self.group = group
+        self.type = type
+        self.moves = moves
+    }
+}
+
 /// The position to which a group's offsets are moved.
 package enum OffsetTarget: Equatable {
     case earliest
@@ -33,6 +54,8 @@ package struct OffsetBounds: Equatable {
 package enum OffsetPlanError: Error, Equatable, CustomStringConvertible {
     /// The members would overwrite the new offsets.
     case groupInUse(GroupDescription)
+    /// The group is not of the type that the caller has required.
+    case otherType(group: String, GroupType)
     case nothingToShift(TopicPartition)
     /// No partitions are named, and the group has no offsets.
     case noOffsets(group: String)
@@ -43,6 +66,7 @@ package enum OffsetPlanError: Error, Equatable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .groupInUse(let group): "group \(group.name) is in use"
+        case .otherType(let group, let type): "group \(group) is a \(type.rawValue) group"
         case .nothingToShift(let partition): "the group has no offset in \(partition) that could be shifted"
         case .noOffsets(let group): "group \(group) has no offsets"
         case .emptyList(let group): "the file has no line for group \(group)"
@@ -128,25 +152,49 @@ extension OffsetMove: JSONRepresentable {
 }
 
 extension GroupAdmin {
-    package typealias OffsetPlan = Result<[OffsetMove], OffsetPlanError>
+    package typealias OffsetPlan = Result<ResetPlan, OffsetPlanError>
 
     /// Computes new offsets for a group, and changes nothing.
     ///
     /// - Parameters:
+    ///   - requiredType: nil accepts both. A group that does not exist gets this type.
     ///   - topics: if empty, all partitions for which the group or the target has an offset.
-    ///   - onMissingGroup: is called first if there is no such group. Setting the offsets creates it.
+    ///   - onMissingGroup: is called first if there is no such group. Setting the offsets creates it, with this type.
     package func planReset(
-        of group: String, in topics: [PartitionSelection], to target: OffsetTarget,
-        onMissingGroup: @escaping () -> Void, completion: @escaping AdminCompletion<OffsetPlan>
+        of group: String, requiredType: GroupType? = nil, in topics: [PartitionSelection], to target: OffsetTarget,
+        onMissingGroup: @escaping (GroupType) -> Void = { _ in }, completion: @escaping AdminCompletion<OffsetPlan>
     ) {
-        describe(group) { result in
-            switch result {
-            case .failure(let error) where error.code == .broker(.groupIdNotFound): onMissingGroup()
-            case .failure(let error): return completion(.failure(error))
-            case .success(let found):
-                guard found.members.isEmpty else { return completion(.success(.failure(.groupInUse(found)))) }
+        func plan(as type: GroupType, existing: GroupDescription?) {
+            guard type == requiredType ?? type else {
+                return completion(.success(.failure(.otherType(group: group, type))))
             }
-            plan(group, isShared: (try? result.get().kind) == .share, in: topics, to: target, completion: completion)
+            if let existing, !existing.members.isEmpty { return completion(.success(.failure(.groupInUse(existing)))) }
+            if existing == nil { onMissingGroup(type) }
+            let planned = orFail(completion) { (moves: PlannedMoves) in
+                completion(.success(moves.map { ResetPlan(group: group, type: type, moves: $0) }))
+            }
+            self.plan(group, isShared: type == .share, in: topics, to: target, completion: planned)
+        }
+        let reservationRead = orFail(completion) { (isReserved: Bool) in
+            plan(as: isReserved ? .share : requiredType ?? .consumer, existing: nil)
+        }
+        let found = orFail(completion) { (existing: GroupDescription?) in
+            guard let existing else { return isReservedForShareGroup(group, completion: reservationRead) }
+            plan(as: existing.kind == .share ? .share : .consumer, existing: existing)
+        }
+        find(group, completion: found)
+    }
+
+    /// Finds out whether a name has settings of a share group.
+    ///
+    /// The result is false if the broker does not tell the user, or has no settings of groups. Martlet's coordinator then
+    /// still refuses to create a consumer group under a reserved name.
+    private func isReservedForShareGroup(_ name: String, completion: @escaping AdminCompletion<Bool>) {
+        shareSettings(of: name) { result in
+            guard case .failure(let error) = result, case .broker(let code) = error.code, !code.isRetriable else {
+                return completion(result.map { !$0.isEmpty })
+            }
+            completion(.success(false))
         }
     }
 
@@ -154,9 +202,9 @@ extension GroupAdmin {
     /// unless a move keeps its position.
     ///
     /// - Parameter completion: is given the error of each partition whose offset may not be set, in the order of the moves.
-    package func reset(
-        _ group: String, by moves: [OffsetMove], completion: @escaping AdminCompletion<[ClientError]>
-    ) {
+    package func reset(by plan: ResetPlan, completion: @escaping AdminCompletion<[ClientError]>) {
+        let group = plan.group
+        let moves = plan.moves
         let offsets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, $0.to) })
         let committed = orFail(completion) { (outcomes: [TopicPartition: Result<Void, ClientError>]) in
             let errors = moves.compactMap { move -> ClientError? in
@@ -175,18 +223,17 @@ extension GroupAdmin {
             }
             setOffsets(of: group, to: targets, completion: committed)
         }
-        describe(group) { result in
-            if (try? result.get().kind) == .share {
-                setStartOffsets(of: group, to: offsets, completion: committed)
-            } else {
-                client.positions(at: offsets, completion: found)
-            }
+        switch plan.type {
+        case .share: setStartOffsets(of: group, to: offsets, completion: committed)
+        case .consumer: client.positions(at: offsets, completion: found)
         }
     }
 
+    private typealias PlannedMoves = Result<[OffsetMove], OffsetPlanError>
+
     private func plan(
         _ group: String, isShared: Bool, in topics: [PartitionSelection], to target: OffsetTarget,
-        completion: @escaping AdminCompletion<OffsetPlan>
+        completion: @escaping AdminCompletion<PlannedMoves>
     ) {
         let fetched = orFail(completion) { (committed: [TopicPartition: GroupOffset]) in
             var given = topics.isEmpty ? committed.keys.sorted() : nil
@@ -215,7 +262,7 @@ extension GroupAdmin {
 
     private func plan(
         _ partitions: Set<TopicPartition>, from committed: [TopicPartition: GroupOffset], to target: OffsetTarget,
-        completion: @escaping AdminCompletion<OffsetPlan>
+        completion: @escaping AdminCompletion<PlannedMoves>
     ) {
         typealias Offsets = [TopicPartition: Int64]
         func look(up position: StartPosition, onSuccess: @escaping (Offsets) -> Void) {

@@ -8,9 +8,6 @@ import MartletTextFormats
 /// It looks at all parts before it changes any, and changes nothing if one exists with other properties. Each change is
 /// one request, so an interrupted run leaves only whole parts, and the next run adds the others.
 package final class QueueCreation {
-    private static let prefixSetting = "errors.deadletterqueue.topic.name.prefix"
-    private static let defaultPrefix = "dlq."
-
     package let queue: NewQueue
     package private(set) var deadLetterTopic = ""
     /// After a failure, their states say what was done before it.
@@ -19,8 +16,9 @@ package final class QueueCreation {
     package private(set) var startedPartitionCount = 0
     /// Why the new queue will not work fully; nil if nothing is known against that.
     package private(set) var warning: String?
+    /// Whether the rules for topics have refused one of the queue's topics.
+    package private(set) var breaksTopicRules = false
     private let client: Client
-    private var hasWorkers = false
     private var retriesLeft = 5
 
     package init(_ queue: NewQueue, client: Client) {
@@ -47,27 +45,21 @@ package final class QueueCreation {
         client.changeEach(steps, completion: finished) { step, next in step(next) }
     }
 
-    /// Brokers write dead letters only to topics with their prefix. A user who may not read it gets the default.
     private func nameResources(completion: @escaping AdminCompletion<Void>) {
-        let described = orFail(completion) { [self] (cluster: ClusterMetadata) in
-            let broker = SettingsOwner.broker(cluster.brokers.keys.min() ?? 0)
-            client.admin.settings.describe(of: [broker], names: [Self.prefixSetting]) { [self] results in
-                let prefix = (try? results[0].get())?.first?.value ?? Self.defaultPrefix
-                deadLetterTopic = (prefix.isEmpty ? Self.defaultPrefix : prefix) + queue.name
-                do throws(ClientError) {
-                    resources = try queue.resources(deadLetterTopic: deadLetterTopic)
-                } catch {
-                    return completion(.failure(error))
-                }
-                completion(.success(()))
+        let named = orFail(completion) { [self] (name: String) in
+            deadLetterTopic = name
+            do throws(ClientError) {
+                resources = try queue.resources(deadLetterTopic: name)
+            } catch {
+                return completion(.failure(error))
             }
+            completion(.success(()))
         }
-        client.describeCluster(topics: [], completion: described)
+        client.admin.queues.deadLetterTopic(of: queue.name, completion: named)
     }
 
     private func examineGroup(completion: @escaping AdminCompletion<Void>) {
         let found = orFail(completion) { [self] (group: GroupDescription?) in
-            hasWorkers = group?.members.isEmpty == false
             let described = orFail(completion) { [self] (settings: [DescribedSetting]) in
                 for index in resources.indices where resources[index].kind == .group {
                     resources[index].compare(with: group, settings: settings)
@@ -76,13 +68,7 @@ package final class QueueCreation {
             }
             client.admin.settings.describe(of: [.group(queue.group)]) { described($0[0]) }
         }
-        client.admin.groups.describe(queue.group) { result in
-            switch result {
-            case .success(let group): found(.success(group))
-            case .failure(let error) where error.code == .broker(.groupIdNotFound): found(.success(nil))
-            case .failure(let error): found(.failure(error))
-            }
-        }
+        client.admin.groups.find(queue.group, completion: found)
     }
 
     private func examineTopics(completion: @escaping AdminCompletion<Void>) {
@@ -120,8 +106,13 @@ package final class QueueCreation {
     private func validateTopics(completion: @escaping AdminCompletion<Void>) {
         let missing = resources.filter { $0.kind != .group && $0.state == .missing }
         // A mistake in the queue's name is reported for the topic that the user has named.
-        client.changeEach(missing.reversed(), completion: completion) { [client] resource, next in
-            client.admin.topics.create([resource.newTopic], validateOnly: true) { next($0[0].result.map { _ in }) }
+        client.changeEach(missing.reversed(), completion: completion) { [self] resource, next in
+            client.admin.topics.create([resource.newTopic], validateOnly: true) { [self] outcomes in
+                if case .failure(let error) = outcomes[0].result {
+                    breaksTopicRules = error.code == .broker(.policyViolation)
+                }
+                next(outcomes[0].result.map { _ in })
+            }
         }
     }
 
@@ -149,36 +140,12 @@ package final class QueueCreation {
         client.admin.topics.create([resource.newTopic]) { created($0[0].result) }
     }
 
-    /// Gives the group a position where it has none. Only then do its jobs count as lag, or as deleted, before the first
-    /// worker has come. Workers that run already take their positions themselves.
     private func startGroup(completion: @escaping AdminCompletion<Void>) {
-        guard !hasWorkers else { return completion(.success(())) }
-        let listed = orFail(completion) { [self] (starts: [TopicPartition: Int64]) in
-            // This is read last, because a worker that comes between it and the write is set back to the start.
-            let described = orFail(completion) { [self] (progress: [TopicPartition: ShareProgress]) in
-                setStartOffsets(starts.filter { progress[$0.key] == nil }, completion: completion)
-            }
-            client.admin.groups.progress(ofShareGroup: queue.group, completion: described)
+        let started = orFail(completion) { [self] (partitionCount: Int) in
+            startedPartitionCount += partitionCount
+            completion(.success(()))
         }
-        let found = orFail(completion) { [self] (partitions: [TopicPartition]) in
-            client.admin.topics.offsets(of: partitions, at: .earliest, completion: listed)
-        }
-        client.admin.topics.find(PartitionSelection(topic: queue.name, partitions: nil), completion: found)
-    }
-
-    private func setStartOffsets(_ starts: [TopicPartition: Int64], completion: @escaping AdminCompletion<Void>) {
-        guard !starts.isEmpty else { return completion(.success(())) }
-        let stored = orFail(completion) { [self] (outcomes: [TopicPartition: Result<Void, ClientError>]) in
-            var failure: ClientError?
-            for outcome in outcomes.values {
-                switch outcome {
-                case .success: startedPartitionCount += 1
-                case .failure(let error): failure = error
-                }
-            }
-            completion(failure.map(Result.failure) ?? .success(()))
-        }
-        client.admin.groups.setStartOffsets(of: queue.group, to: starts, completion: stored)
+        client.admin.queues.start(group: queue.group, in: queue.name, completion: started)
     }
 
     /// The brokers write the dead letters with the permissions of the user who has configured the group.

@@ -23,9 +23,9 @@ package struct QueueResource: Sendable {
     package let name: String
     package let settings: [String: String]
     /// nil accepts any number.
-    var partitionCount: Int32?
+    package var partitionCount: Int32?
     /// nil accepts any number.
-    var replicationFactor: Int16?
+    package var replicationFactor: Int16?
     package var state = State.missing
     /// The names of those of `settings` that have another value in the cluster, sorted.
     package var differingSettings: [String] = []
@@ -83,7 +83,8 @@ package struct QueueResource: Sendable {
             let value = found.first { $0.name == key }?.value?.trimmed
             guard value != wanted else { continue }
             // Somebody may have raised it to save jobs, and the advice to lower it again would delete them.
-            if key == "retention.ms", let value, Self.isRetention(value, longerThan: wanted) {
+            if ["retention.ms", "retention.bytes"].contains(key), let value, Self.isRetention(value, longerThan: wanted)
+            {
                 otherSettings.append("\(key)=\(value)")
                 continue
             }
@@ -93,9 +94,9 @@ package struct QueueResource: Sendable {
         return differences
     }
 
-    /// Compares two values of `retention.ms`. A negative `actual` one means forever.
+    /// Compares two values of `retention.ms` or `retention.bytes`. A negative one means no limit.
     private static func isRetention(_ actual: String, longerThan wanted: String) -> Bool {
-        guard let actual = Int64(actual), let wanted = Int64(wanted) else { return false }
+        guard let actual = Int64(actual), let wanted = Int64(wanted), wanted >= 0 else { return false }
         return actual < 0 || actual > wanted
     }
 }

@@ -59,7 +59,6 @@ extension Group {
 
     /// Checks whether the sender of a request may commit offsets.
     func checkCommit(_ request: OffsetCommitRequest, by committer: Committer) -> ErrorCode {
-        if kind == .share { return .groupIdNotFound }
         // Producers from before KIP-447 cannot name a member.
         if committer.isProducer, !request.namesMember { return .none }
         return switch self {

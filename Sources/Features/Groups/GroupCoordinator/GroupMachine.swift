@@ -210,15 +210,16 @@ public struct GroupMachine: CoordinatorMachine {
     private func join(
         _ request: JoinGroupRequest, client: GroupClient, token: ReplyToken, effects: inout Effects<GroupMachine>
     ) {
+        let isStreamsGroupInUse = store.modernIfAny(request.group).map { $0.kind == .streams && !$0.members.isEmpty }
+        if store.isShareGroup(request.group) || isStreamsGroupInUse == true {
+            let refusal = JoinGroupResponse.refusal(
+                .inconsistentGroupProtocol, member: request.member, version: client.version)
+            return effects.reply(token, .joinGroup(refusal))
+        }
         switch store.groups[request.group] {
         case nil: classicJoins.create(for: request, client: client, token: token, effects: &effects)
         case .classic(let group):
             classicJoins.join(group: group, request: request, client: client, token: token, effects: &effects)
-        case .modern(let group) where group.kind == .share || group.kind == .streams && !group.members.isEmpty:
-            effects.reply(
-                token,
-                .joinGroup(.refusal(.inconsistentGroupProtocol, member: request.member, version: client.version))
-            )
         case .modern(let group):
             guard group.members.isEmpty else {
                 return adapter.join(group: group, request: request, client: client, token: token, effects: &effects)

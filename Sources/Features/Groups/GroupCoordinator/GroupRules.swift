@@ -75,6 +75,10 @@ public struct GroupRules: Sendable {
     /// again.
     private(set) var redriveGroups: Set<Name> = []
 
+    /// The names that have a setting of share groups. No group of another kind is created under such a name, because
+    /// it would shut out the workers for which the name was configured.
+    private(set) var reservedForShareGroups: Set<Name> = []
+
     /// The defaults.
     public init() { self.init(.defaults, groups: [:]) }
 
@@ -105,6 +109,7 @@ public struct GroupRules: Sendable {
             if !settings[.errorsDeadletterqueueTopicName].isEmpty {
                 redriveGroups.insert(Name(redriveProgressGroup(of: group.text)))
             }
+            if own.keys.contains(where: isShareGroupSetting) { reservedForShareGroups.insert(group) }
             for kind in GroupKind.allCases where own.keys.contains(where: { $0.hasPrefix(kind.rawValue) }) {
                 overrides[group, default: [:]][kind] = Overridable(settings, kind: kind)
             }

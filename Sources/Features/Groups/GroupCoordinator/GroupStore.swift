@@ -69,6 +69,12 @@ final class GroupStore {
         groups[name].flatMap { $0.kind ?? .consumer == .consumer ? $0 : nil }
     }
 
+    /// Whether a name belongs to a share group: one that exists, or one that has only its settings so far.
+    func isShareGroup(_ name: Name) -> Bool {
+        guard let group = groups[name] else { return rules.reservedForShareGroups.contains(name) }
+        return group.kind == .share
+    }
+
     /// The error for a group that does not exist, or is of another kind.
     func absence(of name: Name, as kind: GroupKind) -> MemberRefusal {
         MemberRefusal(

@@ -57,7 +57,6 @@ package final class GroupCoordinatorService: ShardService {
             ServedApi(.syncGroup, self, SyncGroupHandler.handle),
             ServedApi(.describeGroups, self, DescribeGroupsHandler.handle),
             ServedApi(.listGroups, self, ListGroupsHandler.handle),
-            ServedApi(.deleteGroups, self, DeleteGroupsHandler.handle),
             ServedApi(.offsetDelete, self, OffsetDeleteHandler.handle),
             ServedApi(.consumerGroupHeartbeat, self, ConsumerGroupHeartbeatHandler.handle),
             ServedApi(.consumerGroupDescribe, self, ConsumerGroupDescribeHandler.handle),

@@ -79,4 +79,7 @@ struct ShareSettings {
     }
 
     func rules(of group: Name) -> ShareRules { overrides[group] ?? standard }
+
+    /// The groups that keep the order of keys, sorted.
+    var orderedGroups: [Name] { overrides.filter(\.value.deferral.isOrdered).keys.sorted() }
 }

@@ -53,6 +53,7 @@ package final class ShareGroupService: ShardService {
             ServedApi(.describeShareGroupOffsets, self, DescribeShareGroupOffsetsHandler.handle),
             ServedApi(.alterShareGroupOffsets, self, AlterShareGroupOffsetsHandler.handle),
             ServedApi(.deleteShareGroupOffsets, self, DeleteShareGroupOffsetsHandler.handle),
+            ServedApi(.deleteGroups, self, DeleteGroupsHandler.handle),
             ServedApi(.shareState, self, ShareStateHandler.handle),
         ]
     }
@@ -70,6 +71,12 @@ package final class ShareGroupService: ShardService {
     package func metadataChanged(_ delta: ClusterDelta) {
         if delta.changedConfigurations.contains(where: { $0.kind != .topic }) { host.settingsChanged() }
         if !delta.changedBrokers.isEmpty { environment.router.brokersChanged() }
+    }
+
+    package func checkNewPartitions(
+        of topics: [String], for context: RequestContext, completion: @escaping ([String: ControllerError]) -> Void
+    ) {
+        OrderedTopicCheck(environment: environment, context: context).run(on: topics, completion: completion)
     }
 
     package func stop() {
@@ -94,24 +101,6 @@ package final class ShareGroupService: ShardService {
             case .failure(let failure):
                 let message = "The group's coordinator is not ready on this broker."
                 completion(.failure(ControllerError(failure.errorCode, message)))
-            }
-        }
-    }
-
-    /// Resets or deletes states, and notifies the leaders that had claimed them. Otherwise a fetch that waits at the
-    /// old position would sleep through a reset to an earlier one. A leader that misses the notification learns of the
-    /// change by its next write.
-    func changeOffsets(
-        of group: String, by command: ShareStateCommand, completion: @escaping (ControllerError?) -> Void
-    ) {
-        callCoordinator(of: group, with: command) { [router = environment.router] outcome in
-            switch outcome {
-            case .failure(let error): completion(error)
-            case .success(let replaced):
-                for key in replaced.keys {
-                    router.send(.checkClaim, group: Name(group), partition: key) { _ in }
-                }
-                completion(nil)
             }
         }
     }

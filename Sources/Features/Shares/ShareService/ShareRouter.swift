@@ -24,11 +24,16 @@ enum ShareStateOperationKind: Int8 {
     case addLogHistory
     /// The stored state was replaced or deleted, so a loaded one may be outdated.
     case checkClaim
+    /// Fails with NON_EMPTY_GROUP if a worker without a session waits or holds a lock.
+    case checkWorkers
+    // At the coordinator again. The numbers are sent, so a new case comes last.
+    /// Gets the topics in which the group has a position. The operation names no partition.
+    case listTopics
 
     var isForCoordinator: Bool {
         switch self {
-        case .claim, .createAndClaim, .write: true
-        case .describe, .resume, .appendDeadLetters, .addLogHistory, .checkClaim: false
+        case .claim, .createAndClaim, .write, .listTopics: true
+        case .describe, .resume, .appendDeadLetters, .addLogHistory, .checkClaim, .checkWorkers: false
         }
     }
 }
@@ -81,6 +86,13 @@ final class ShareRouter {
         }
     }
 
+    /// Makes one attempt to get the `topicIds` of a group from its coordinator.
+    func listTopics(of group: Name, completion: @escaping (ShareStateResult) -> Void) {
+        send(
+            .listTopics, group: group, partition: TopicIDPartition(topicID: .zero, partition: -1),
+            completion: completion)
+    }
+
     /// Serves an operation on this broker.
     func serve(_ operation: ShareStateRequest.Operation, completion: @escaping (ShareStateResult) -> Void) {
         guard let kind = ShareStateOperationKind(rawValue: operation.kind) else {
@@ -94,7 +106,9 @@ final class ShareRouter {
         peers.call(
             shard,
             { service, reply in
-                if kind.isForCoordinator {
+                if kind == .listTopics {
+                    service.listTopics(of: operation.groupId, completion: reply)
+                } else if kind.isForCoordinator {
                     service.serveAsCoordinator(operation, kind: kind, completion: reply)
                 } else {
                     service.host.serve(operation, kind: kind, completion: reply)
@@ -109,6 +123,15 @@ final class ShareRouter {
 }
 
 extension ShareGroupService {
+    fileprivate func listTopics(of group: String, completion: @escaping (ShareStateResult) -> Void) {
+        administration(of: group).readStates { outcome in
+            switch outcome {
+            case .success(let states): completion(ShareStateResult(topicIds: Array(Set(states.keys.map(\.topicID)))))
+            case .failure(let error): completion(ShareStateResult(errorCode: error.code))
+            }
+        }
+    }
+
     fileprivate func serveAsCoordinator(
         _ operation: ShareStateRequest.Operation, kind: ShareStateOperationKind,
         completion: @escaping (ShareStateResult) -> Void

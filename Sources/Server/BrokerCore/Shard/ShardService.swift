@@ -1,4 +1,5 @@
 import MartletConfiguration
+import MartletController
 import MartletHTTPServer
 import MartletMetadata
 import MartletPartitions
@@ -55,6 +56,12 @@ package protocol ShardService: AnyObject, SendableMetatype {
     /// The partition has become a follower, or is closed. It need not have been a leader.
     func resigned(_ partition: HostedPartition)
 
+    /// A client is about to add partitions to these topics.
+    ///
+    /// - Parameter completion: gets an error for each topic that has to keep its number of partitions.
+    func checkNewPartitions(
+        of topics: [String], for context: RequestContext, completion: @escaping ([String: ControllerError]) -> Void)
+
     /// The broker stops. Requests that wait for the service have to get their responses.
     func stop()
 
@@ -90,6 +97,11 @@ extension ShardService {
     package func becameLeader(_ partition: HostedPartition) {}
     package func mustRecover(_ partition: HostedPartition) {}
     package func resigned(_ partition: HostedPartition) {}
+    package func checkNewPartitions(
+        of _: [String], for _: RequestContext, completion: @escaping ([String: ControllerError]) -> Void
+    ) {
+        completion([:])
+    }
     package func stop() {}
     package func collectMetrics(completion: @escaping (Result<MetricsSection, MetricsUnavailable>) -> Void) {
         completion(.success(MetricsSection { _ in }))
@@ -114,6 +126,18 @@ extension ShardService {
             let index = shard.services.count
             let peers = mesh.peers { unsafeDowncast($0.context.services[index], to: Self.self) }
             return Self(shard: shard, shared: shared, peers: peers)
+        }
+    }
+}
+
+extension RequestContext {
+    /// Asks all services whether topics may get more partitions, and completes with the errors of those that may not.
+    package func checkNewPartitions(of topics: [String], completion: @escaping ([String: ControllerError]) -> Void) {
+        let refusals = ResultCollector<[String: ControllerError]>(count: shard.services.count) { refusals in
+            completion(Dictionary(refusals.joined().map { ($0.key, $0.value) }) { first, _ in first })
+        }
+        for (index, service) in shard.services.enumerated() {
+            service.checkNewPartitions(of: topics, for: self) { refusals.put($0, at: index) }
         }
     }
 }

@@ -118,6 +118,7 @@ public struct ShareStateResponse: KafkaResponse {
         public var deadLetterProblem: String? = nil
         public var divergingOffset: Int64 = -1
         public var deliveryProblem: String? = nil
+        public var topicIds: [UUID] = []
 
         public init() {}
 
@@ -130,6 +131,7 @@ public struct ShareStateResponse: KafkaResponse {
             deadLetterProblem: String? = nil,
             divergingOffset: Int64 = -1,
             deliveryProblem: String? = nil,
+            topicIds: [UUID] = [],
         ) {
             self.errorCode = errorCode
             self.payload = payload
@@ -139,6 +141,7 @@ public struct ShareStateResponse: KafkaResponse {
             self.deadLetterProblem = deadLetterProblem
             self.divergingOffset = divergingOffset
             self.deliveryProblem = deliveryProblem
+            self.topicIds = topicIds
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -152,6 +155,7 @@ public struct ShareStateResponse: KafkaResponse {
                 switch tag {
                 case 0: divergingOffset = try field.int64()
                 case 1: deliveryProblem = try field.nullableString(compact: true)
+                case 2: topicIds = try field.array(compact: true)
                 default: return false
                 }
                 return true
@@ -167,7 +171,8 @@ public struct ShareStateResponse: KafkaResponse {
             try writer.write(deadLetterProblem, compact: true)
             let hasDivergingOffset = divergingOffset != -1
             let hasDeliveryProblem = deliveryProblem != nil
-            writer.writeTagCount(hasDivergingOffset, hasDeliveryProblem)
+            let hasTopicIds = !topicIds.isEmpty
+            writer.writeTagCount(hasDivergingOffset, hasDeliveryProblem, hasTopicIds)
             if hasDivergingOffset {
                 let start = writer.beginTaggedField(0)
                 writer.write(divergingOffset)
@@ -176,6 +181,11 @@ public struct ShareStateResponse: KafkaResponse {
             if hasDeliveryProblem {
                 let start = writer.beginTaggedField(1)
                 try writer.write(deliveryProblem, compact: true)
+                writer.insertSize(at: start)
+            }
+            if hasTopicIds {
+                let start = writer.beginTaggedField(2)
+                try writer.writeArray(topicIds, compact: true)
                 writer.insertSize(at: start)
             }
         }

@@ -13,29 +13,44 @@ public struct AlterShareGroupOffsetsRequest: KafkaRequest {
 
     public var groupId: String = ""
     public var topics: [AlterShareGroupOffsetsRequestTopic] = []
+    public var keepsPositions: Bool = false
 
     public init() {}
 
     public init(
         groupId: String = "",
         topics: [AlterShareGroupOffsetsRequestTopic] = [],
+        keepsPositions: Bool = false,
     ) {
         self.groupId = groupId
         self.topics = topics
+        self.keepsPositions = keepsPositions
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         groupId = try cursor.string(compact: true)
         topics = try cursor.array(compact: true, version: version)
-        try cursor.skipTaggedFields()
+        try cursor.taggedFields { (tag, field) throws(DecodeError) in
+            switch tag {
+            case 10000: keepsPositions = try field.bool()
+            default: return false
+            }
+            return true
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         try writer.write(groupId, compact: true)
         try writer.writeArray(topics, compact: true, version: version)
-        writer.writeUnsignedVarint(0)
+        let hasKeepsPositions = keepsPositions
+        writer.writeTagCount(hasKeepsPositions)
+        if hasKeepsPositions {
+            let start = writer.beginTaggedField(10000)
+            writer.write(keepsPositions)
+            writer.insertSize(at: start)
+        }
     }
 
     public struct AlterShareGroupOffsetsRequestTopic: KafkaStructure {

@@ -11,8 +11,11 @@ struct GroupResetOffsetsCommand: ParsableCommand {
             commandName: "reset-offsets", abstract: "Change the offsets of a group without members",
             discussion: """
                 Shows the new offsets, and sets them only with --execute. An offset outside of a partition's log is \
-                replaced by the nearer end of the log, with a remark. A group that does not exist is created. All \
-                members must be stopped first, because they would overwrite the new offsets.
+                replaced by the nearer end of the log, with a remark. All members and HTTP workers must be stopped \
+                first, because they would overwrite the new offsets.
+
+                A group that does not exist is created. It becomes a share group if its name has settings of share \
+                groups, or with --type share. Otherwise it becomes a consumer group.
                 """,
             examples: [
                 Example(
@@ -42,6 +45,8 @@ struct GroupResetOffsetsCommand: ParsableCommand {
     @Flag(help: "All partitions for which the group has an offset.")
     var allTopics = false
     @OptionGroup(title: "Where to") var target: OffsetTargetOptions
+    @Option(valueName: "TYPE", help: "The type that the group must have, or gets if it is created.")
+    var type: GroupType?
     @Flag(help: "Set the offsets. Without this option they are only shown.")
     var execute = false
     @Flag(help: "Only show the new offsets. This is the default.")
@@ -71,7 +76,7 @@ struct GroupResetOffsetsCommand: ParsableCommand {
         let listed = try target.fromFile.map(readOffsets)
         try ClusterSession.run(connection) { session in
             let reset = OffsetReset(
-                session: session, group: group, topics: topic,
+                session: session, group: group, type: type, topics: topic,
                 target: listed.map(OffsetTarget.listed) ?? target.target(now: session.eventLoop.wallTime)
                     ?? .current,
                 output: OffsetReset.Output(isJSON: json, export: export), executes: execute)
@@ -88,3 +93,5 @@ struct GroupResetOffsetsCommand: ParsableCommand {
         }
     }
 }
+
+extension GroupType: ExpressibleByArgument {}

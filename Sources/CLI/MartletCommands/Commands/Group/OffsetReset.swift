@@ -15,18 +15,23 @@ final class OffsetReset {
 
     private let session: ClusterSession
     private let group: String
+    private let type: GroupType?
     private let topics: [PartitionSelection]
     private let target: OffsetTarget
     private let output: Output
     private let executes: Bool
 
-    /// - Parameter topics: if empty, all partitions for which the group has an offset.
+    /// - Parameters:
+    ///   - type: the type that the group must have; nil for any.
+    ///   - topics: if empty, all partitions for which the group has an offset.
     init(
-        session: ClusterSession, group: String, topics: [PartitionSelection], target: OffsetTarget, output: Output,
+        session: ClusterSession, group: String, type: GroupType?, topics: [PartitionSelection], target: OffsetTarget,
+        output: Output,
         executes: Bool
     ) {
         self.session = session
         self.group = group
+        self.type = type
         self.topics = topics
         self.target = target
         self.output = output
@@ -36,16 +41,20 @@ final class OffsetReset {
     func start() {
         let planned = session.orFail { [self] (plan: GroupAdmin.OffsetPlan) in
             switch plan {
-            case .success(let moves): show(moves)
+            case .success(let plan): show(plan)
             case .failure(.groupInUse(let group)): refuse(group)
             case .failure(let error):
                 session.refuse("\(error)", error == .noOffsets(group: group) ? "Name topics with --topic." : nil)
             }
         }
-        let note = "there is no group \(group): it \(executes ? "is" : "would be") created\n"
         session.admin.groups.planReset(
-            of: group, in: topics, to: target, onMissingGroup: { self.session.terminal.writeError(note) },
-            completion: planned)
+            of: group, requiredType: type, in: topics, to: target, onMissingGroup: announceCreation, completion: planned
+        )
+    }
+
+    private func announceCreation(as type: GroupType) {
+        let verb = executes ? "is" : "would be"
+        session.terminal.writeError("there is no group \(group): it \(verb) created as a \(type.rawValue) group\n")
     }
 
     private func refuse(_ group: GroupDescription) {
@@ -58,7 +67,8 @@ final class OffsetReset {
             "Stop them first: \(clients.prefix(5).joined(separator: ", "))\(clients.count > 5 ? ", …" : "").")
     }
 
-    private func show(_ moves: [OffsetMove]) {
+    private func show(_ plan: ResetPlan) {
+        let moves = plan.moves
         if let export = output.export {
             let text = OffsetFile.text(moves)
             if export == "-" {
@@ -83,7 +93,7 @@ final class OffsetReset {
             session.terminal.writeError("nothing was changed; add --execute to set these offsets\n")
             return session.finish()
         }
-        set(moves)
+        execute(plan)
     }
 
     private func table(_ moves: [OffsetMove]) -> String {
@@ -97,12 +107,12 @@ final class OffsetReset {
         return table.fitted
     }
 
-    private func set(_ moves: [OffsetMove]) {
-        session.call({ session.admin.groups.reset(group, by: moves, completion: $0) }) { [self] errors in
+    private func execute(_ plan: ResetPlan) {
+        session.call({ session.admin.groups.reset(by: plan, completion: $0) }) { [self] errors in
             var seen: Set<String> = []
             for error in errors where seen.insert(error.message).inserted { session.report(error) }
             guard errors.isEmpty else { return session.finish(.failure) }
-            session.terminal.writeError("set \(counted(moves.count, "offset")) of group \(group)\n")
+            session.terminal.writeError("set \(counted(plan.moves.count, "offset")) of group \(group)\n")
             session.finish()
         }
     }

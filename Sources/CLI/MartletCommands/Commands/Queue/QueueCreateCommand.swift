@@ -10,7 +10,7 @@ struct QueueCreateCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "create", abstract: "Create a queue: its topic, its dead-letter topic and its share group",
             discussion: """
-                The workers get all jobs, including those that were written before the first worker came. A job that fails \
+                The workers get all jobs, including those that were written before the first worker came, but none of an aborted transaction. A job that fails \
                 is retried after a growing pause. One that is rejected or keeps failing is copied to the topic dlq.NAME, \
                 from which you can retry it.
 
@@ -38,6 +38,9 @@ struct QueueCreateCommand: ParsableCommand {
     var replicationFactor: Int16?
     @Option(valueName: "DURATION", help: "How long jobs are kept, finished or not. (default: 14d)")
     var retention: DurationArgument?
+    @Option(
+        valueName: "SIZE", help: "The size of a partition beyond which its oldest jobs are deleted. (default: none)")
+    var retentionBytes: String?
     @Option(name: .customLong("config", short: "c"), valueName: "KEY=VALUE", help: "A further setting of the group.")
     var settings: [SettingArgument]
     @OptionGroup var output: OutputOptions
@@ -58,6 +61,12 @@ struct QueueCreateCommand: ParsableCommand {
         queue.partitionCount = partitions
         queue.replicationFactor = replicationFactor
         if let retention { queue.retentionMs = retention.milliseconds }
+        if let retentionBytes {
+            guard let limit = NewQueue.retentionBytes(parsing: retentionBytes) else {
+                throw ValidationError("--retention-bytes must be a size like 100GiB")
+            }
+            queue.retentionBytes = limit
+        }
         for setting in settings { queue.groupSettings[setting.key] = setting.value }
         try ClusterSession.run(connection) { session in
             let creation = QueueCreation(queue, client: session.client)
@@ -84,6 +93,11 @@ struct QueueCreateCommand: ParsableCommand {
         session.report(error, changing: settings.map(\.key), of: .group(creation.queue.group))
         if creation.hasChangedAnything {
             session.terminal.writeError("The queue is not complete. Repeat the command to finish it.\n")
+        }
+        if creation.breaksTopicRules {
+            session.terminal.writeError(
+                "Choose other values with --retention, --retention-bytes, --partitions or --replication-factor. "
+                    + "Dead letters are kept twice as long as jobs.\n")
         }
         let commands = creation.resources.compactMap(\.adjustingCommand)
         if !commands.isEmpty {
@@ -115,9 +129,14 @@ extension QueueCreation {
     private func purpose(of kind: QueueResource.Kind) -> String {
         switch kind {
         case .group: "it skips no jobs, retries failed ones, and copies dead ones to \(deadLetterTopic)"
-        case .deadLetterTopic: "it keeps dead letters for at least \(Waiting.text(queue.deadLetterRetentionMs))"
-        case .topic: "it keeps jobs for at least \(Waiting.text(queue.retentionMs)), finished or not"
+        case .deadLetterTopic:
+            "it keeps dead letters for at least \(Waiting.text(queue.deadLetterRetentionMs))\(sizeLimitText)"
+        case .topic: "it keeps jobs for at least \(Waiting.text(queue.retentionMs)), finished or not\(sizeLimitText)"
         }
+    }
+
+    private var sizeLimitText: String {
+        queue.retentionBytes < 0 ? "" : ", unless a partition exceeds \(byteCountText(queue.retentionBytes))"
     }
 
     fileprivate var nextStepsText: String {

@@ -85,21 +85,21 @@ enum GroupEndpoints {
         guard topic != nil || selection.partitions == nil else {
             throw Problem(.badRequest, detail: "'partition' needs 'topic'")
         }
-        let planned = call.onSuccess { (plan: GroupAdmin.OffsetPlan) in
-            let moves = try plan.mapError { Problem(.conflict, detail: $0.description) }.get()
+        let planned = call.onSuccess { (outcome: GroupAdmin.OffsetPlan) in
+            let plan = try outcome.mapError { Problem(.conflict, detail: $0.description) }.get()
             let respond = call.responding { (errors: [ClientError]) in
                 if let error = errors.first { throw error }
-                return JSON(members: ["items": .array(moves.map(\.json))])
+                return JSON(members: ["items": .array(plan.moves.map(\.json))])
             }
             if isDryRun {
                 respond(.success([]))
             } else {
-                call.admin.groups.reset(group, by: moves, completion: respond)
+                call.admin.groups.reset(by: plan, completion: respond)
             }
         }
         let selections = topic == nil ? [] : [selection]
         let target = try target(parameters, now: call.wallTime)
-        call.admin.groups.planReset(of: group, in: selections, to: target, onMissingGroup: {}, completion: planned)
+        call.admin.groups.planReset(of: group, in: selections, to: target, completion: planned)
     }
 
     private static func target(_ parameters: Parameters, now: WallTime) throws -> OffsetTarget {

@@ -1,7 +1,6 @@
 import MartletAdminCore
 import MartletHTTPServer
 import MartletKafkaClientCore
-import MartletPlainText
 import MartletTextFormats
 import MartletTopicRecords
 
@@ -11,7 +10,9 @@ enum QueueAdminEndpoints {
         [
             Endpoint(
                 .post, path: "/queues",
-                parameters: ["queue", "group", "partitions", "replicationFactor", "retention", "config"],
+                parameters: [
+                    "queue", "group", "partitions", "replicationFactor", "retention", "retentionBytes", "config",
+                ],
                 handler: create),
             Endpoint(
                 .get, path: "/groups/{group}/dead-letters",
@@ -38,10 +39,10 @@ enum QueueAdminEndpoints {
         }
         queue.partitionCount = try parameters.integer("partitions", in: Int32(1)...10_000)
         queue.replicationFactor = try parameters.integer("replicationFactor", in: 1...Int16.max)
-        let retentionMs = try parameters.parsedText("retention", expected: "a duration like 14d") { text in
-            Instant.duration(text).flatMap { NewQueue.retentionRangeMs.contains($0) ? $0 : nil }
-        }
+        let retentionMs = try parameters.parsedText(
+            "retention", expected: "a duration like 14d", parse: NewQueue.retentionMs(parsing:))
         if let retentionMs { queue.retentionMs = retentionMs }
+        if let limit = try parameters.integer("retentionBytes", in: 1...Int64.max) { queue.retentionBytes = limit }
         for setting in try TopicEndpoints.settings(parameters) { queue.groupSettings[setting.name] = setting.value }
         return queue
     }

@@ -125,7 +125,7 @@ struct GroupAdmission {
         let states = store.shares.groups[group] ?? [:]
         switch command {
         case .claim(let partition, _, _): return states[partition] == nil
-        case .alter(let resets): return resets.contains { states[$0.partition] == nil }
+        case .alter(let resets), .start(let resets): return resets.contains { states[$0.partition] == nil }
         default: return false
         }
     }

@@ -114,13 +114,16 @@ struct ModernHeartbeatHandler {
         let name = request.group
         let kind = Request.kind
         let isJoining = request.isJoining
+        if kind != .share, store.isShareGroup(name) {
+            throw MemberRefusal(code: .groupIdNotFound, message: "Group \(name) is not a \(kind.rawValue) group.")
+        }
         switch store.groups[name] {
         case .modern(let group) where group.kind == kind: return (group, false)
         case nil where isJoining: return (request.newGroup, true)
         case nil where kind == .consumer:
             throw MemberRefusal(code: .groupIdNotFound, message: "Consumer group \(name) not found.")
         // Committed offsets mean the same to all kinds but share groups.
-        case let group? where isJoining && group.isEmpty && kind != .share && group.kind != .share:
+        case let group? where isJoining && group.isEmpty && kind != .share:
             return (request.newGroup, true)
         case .classic(let classic) where isJoining && kind == .consumer:
             return (try migration.upgraded(classic, groupID: name), true)

@@ -43,6 +43,7 @@ struct OffsetManager {
     private func checkCommit(
         _ request: OffsetCommitRequest, by committer: Committer, effects: inout Effects<GroupMachine>
     ) -> ErrorCode {
+        guard !store.isShareGroup(request.group) else { return .groupIdNotFound }
         guard let group = store.groups[request.group] else {
             guard request.generationIdOrMemberEpoch < 0 else {
                 return committer.knowsMemberEpochs ? .groupIdNotFound : .illegalGeneration

@@ -16,6 +16,8 @@ public enum ShareStateCommand: Sendable {
     case read
     /// Forgets all deliveries of these partitions. Gets the states that were replaced.
     case alter([ShareReset])
+    /// As `alter`, but only for the partitions without a position. That disturbs no worker, so the group may be in use.
+    case start([ShareReset])
     /// Gets the states that were deleted.
     case delete(topics: Set<UUID>)
 }
@@ -71,6 +73,12 @@ struct ShareStateManager {
                 createGroupIfMissing(&effects)
                 try checkGroup(mustBeEmpty: true)
                 return alter(resets, effects: &effects)
+            case .start(let resets):
+                if resets.isEmpty { return [:] }
+                createGroupIfMissing(&effects)
+                try checkGroup(mustBeEmpty: false)
+                let started = statesWithAddedPartitions
+                return alter(resets.filter { started[$0.partition] == nil }, effects: &effects)
             case .delete(let topics):
                 try checkGroup(mustBeEmpty: true)
                 return delete(topics, effects: &effects)

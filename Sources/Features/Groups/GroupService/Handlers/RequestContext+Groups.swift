@@ -67,7 +67,7 @@ extension RequestContext {
     ///   - group: the group that an item is about.
     ///   - failed: makes the row of a group for which the client lacks the permission.
     ///   - makeRow: gets the row of any other group, at once or later.
-    func respond<Item, Row, Response: KafkaResponse>(
+    package func respond<Item, Row, Response: KafkaResponse>(
         toEach items: [Item], group: @escaping (Item) -> String, needs operation: AclOperation,
         failed: @escaping (Item, ErrorCode) -> Row, response: @escaping ([Row]) -> Response,
         makeRow: @escaping (Item, _ completion: @escaping (Row) -> Void) -> Void

@@ -60,7 +60,7 @@ struct DescribeShareGroupOffsetsHandler {
         guard !group.isEmpty else {
             return completion(.failure(ControllerError(.invalidGroupId, "The group id is empty.")))
         }
-        service.callCoordinator(of: group, with: .read, completion: completion)
+        service.administration(of: group).readStates(completion: completion)
     }
 
     /// The topics in which the group has states and that the client may see, for a request that names none.

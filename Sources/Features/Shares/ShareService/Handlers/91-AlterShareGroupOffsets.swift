@@ -7,7 +7,6 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
-import MartletRuntime
 
 /// AlterShareGroupOffsets, version 0. As in Kafka it creates the group, and accepts offsets outside of the log.
 enum AlterShareGroupOffsetsHandler {
@@ -38,30 +37,15 @@ enum AlterShareGroupOffsetsHandler {
             response.responses.append(Topic(topicName: topic.topicName, topicId: topicID, partitions: rows))
         }
         let respond: (Response) -> Void = context.respondLater()
-        let resets = ResultCollector<ShareReset>(count: offsets.count) { [response] resets in
-            service.changeOffsets(of: body.groupId, by: .alter(resets)) { error in
-                respond(error == nil ? response : Response(error))
-            }
+        let changed: ShareGroupAdministration.Completion = { [response] error in
+            respond(error == nil ? response : Response(error))
         }
-        context.forEachInSlices(Array(offsets)) { index, entry in
-            let reset = ShareReset(partition: entry.key, offset: entry.value)
-            addLogHistory(to: reset, of: Name(body.groupId), via: service.environment.router) {
-                resets.put($0, at: index)
-            }
-        }
-    }
-
-    /// Asks the leader which records the offset refers to, since the log may lose them before a worker comes. Without a
-    /// response the reset goes ahead as it is.
-    private static func addLogHistory(
-        to reset: ShareReset, of group: Name, via router: ShareRouter, completion: @escaping (ShareReset) -> Void
-    ) {
-        guard reset.offset > 0 else { return completion(reset) }
-        let position = SharePartitionValue(startingAt: reset.offset)
-        router.send(.addLogHistory, group: group, partition: reset.partition, payload: position.payload) { result in
-            var reset = reset
-            reset.logHistory = result.state?.logHistory
-            completion(reset)
+        let positions = offsets.map { ShareReset(partition: $0.key, offset: $0.value) }
+        let group = service.administration(of: body.groupId)
+        if body.keepsPositions {
+            group.start(at: positions, completion: changed)
+        } else {
+            group.reset(to: positions, completion: changed)
         }
     }
 }

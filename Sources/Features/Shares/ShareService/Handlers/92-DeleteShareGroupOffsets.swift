@@ -21,7 +21,7 @@ enum DeleteShareGroupOffsetsHandler {
         let rows = body.topics.map { makeRow(topic: $0.topicName, context: context) }
         let respond: (Response) -> Void = context.respondLater()
         let topics = Set(rows.map(\.topicId))
-        service.changeOffsets(of: body.groupId, by: .delete(topics: topics)) { error in
+        service.administration(of: body.groupId).deletePositions(in: topics) { error in
             respond(error == nil ? Response(responses: rows) : Response(error))
         }
     }

@@ -153,7 +153,12 @@ final class ShareHost {
         case .checkClaim:
             existing(hosted.key, of: group)?.checkClaim()
             completion(ShareStateResult())
-        case .claim, .createAndClaim, .write:
+        case .checkWorkers:
+            guard let partition = existing(hosted.key, of: group) else { return completion(ShareStateResult()) }
+            partition.detectSessionlessWorkers { areActive in
+                completion(ShareStateResult(errorCode: areActive ? .nonEmptyGroup : .none))
+            }
+        case .claim, .createAndClaim, .write, .listTopics:
             preconditionFailure("the router takes these to the coordinator")
         }
     }

@@ -35,6 +35,8 @@ final class SharePartition: PartitionSubscriber {
     private(set) var records: InFlightRecords?
     var storage = Storage()
     var subscriberIndex = 0
+    /// How many fetches of workers without a session have come.
+    private(set) var sessionlessFetchCount = 0
     /// The size of the last batch that was read, to estimate how many bytes the next fetch needs.
     var lastBatch = (bytes: 1 << 10, records: 1)
     /// Set while available records are being downloaded from the bucket. To wake a fetch for them would only make it wait
@@ -64,6 +66,7 @@ final class SharePartition: PartitionSubscriber {
     var wall: WallTime { environment.loop.wallTime }
     var isClosed: Bool { storage.state == .closed }
     var hasMembers: Bool { !contenders.isEmpty }
+    var hasWaitingFetches: Bool { !contenders.waitingFetches.isEmpty }
     /// The offset below which the group may read.
     var readableEnd: Int64 { rules.readsCommitted ? hosted.replica.lastStableOffset : hosted.replica.highWatermark }
 
@@ -106,6 +109,7 @@ final class SharePartition: PartitionSubscriber {
             let isNewMember = contenders.register(member.id, session: session, now: now)
             isClaimInDoubt = isNewMember || hasNewPartitions
         } else {
+            sessionlessFetchCount += 1
             // All workers without a session count as one member.
             let isNewMember = contenders.register("", session: 0, now: now)
             isClaimInDoubt = isNewMember || now - storage.lastWriteTime > Self.claimCheckInterval
@@ -127,8 +131,8 @@ final class SharePartition: PartitionSubscriber {
 
     /// Completes with true when the records may be sent. Otherwise it withdraws them, and completes with false.
     ///
-    /// The claim may have ended in two ways. Another replica may lead. Or the group was reset: that is allowed while it
-    /// has no members, and a worker without a session is not a member.
+    /// The claim may have ended in two ways. Another replica may lead. Or the group was reset: a worker without a
+    /// session may have come just after the check that the group is not in use.
     ///
     /// In an ordered group the check has another use. Its write has these locks, and the outcomes of the records before these in
     /// their keys. Without it a crash could give a key to a second worker.

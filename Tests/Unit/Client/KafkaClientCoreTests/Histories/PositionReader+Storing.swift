@@ -54,7 +54,8 @@ extension PositionReader {
     }
 
     private func commitReset(in log: ChangingLog) throws -> Resume {
-        log.test.client.admin.groups.reset("g", by: [OffsetMove(log.partition, to: log.highWatermark)]) { _ in }
+        let plan = ResetPlan(group: "g", type: .consumer, moves: [OffsetMove(log.partition, to: log.highWatermark)])
+        log.test.client.admin.groups.reset(by: plan) { _ in }
         log.runClient()
         try #require(log.stored.committed?.committedOffset == log.highWatermark)
         return {

@@ -1,0 +1,67 @@
+import MartletAuthorization
+import MartletBrokerCore
+import MartletBytes
+import MartletController
+import MartletCoordination
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+import MartletRuntime
+
+/// Refuses new partitions for the topics in which an ordered group has a position.
+///
+/// The order of a key is kept within a partition, and producers choose it by the number of partitions. An empty queue is
+/// refused too:
+///
+/// 1. The queue is empty, and gets a second partition.
+/// 2. A producer that does not know that yet writes a key's job to the first partition.
+/// 3. It learns of the second, and writes the key's next job there. Two workers get the two jobs at once.
+struct OrderedTopicCheck {
+    let environment: ShareEnvironment
+    let context: RequestContext
+
+    /// - Parameter completion: gets an error for each topic that is refused. All are, if a coordinator does not respond.
+    func run(on topics: [String], completion: @escaping ([String: ControllerError]) -> Void) {
+        let groups = environment.settings.orderedGroups
+        let hasPositions = environment.topics[CoordinatorTopic.groups.name] != nil
+        guard hasPositions, !topics.isEmpty else { return completion([:]) }
+        let results = ResultCollector<ShareStateResult>(count: groups.count) { results in
+            completion(refusals(of: topics, by: Array(zip(groups, results))))
+        }
+        for (index, group) in groups.enumerated() {
+            environment.router.listTopics(of: group) { results.put($0, at: index) }
+        }
+    }
+
+    private func refusals(of topics: [String], by results: [(group: Name, result: ShareStateResult)])
+        -> [String: ControllerError]
+    {
+        var readers: [UUID: Name] = [:]
+        for (group, result) in results {
+            for topicID in result.topicIds { readers[topicID] = group }
+        }
+        let isComplete = results.allSatisfy { $0.result.errorCode == .none }
+        var refusals: [String: ControllerError] = [:]
+        for name in topics {
+            guard let topic = environment.topics[name] else { continue }
+            if let group = readers[topic.id] {
+                refusals[name] = refusal(of: name, by: group)
+            } else if !isComplete {
+                refusals[name] = ControllerError(
+                    .coordinatorNotAvailable, "It is not known now whether an ordered share group reads \(name).")
+            }
+        }
+        return refusals
+    }
+
+    private func refusal(of topic: String, by group: Name) -> ControllerError {
+        let reader = context.sees(.describe, on: .group(group.text)) ? "The share group \(group)" : "A share group"
+        return ControllerError(
+            .policyViolation,
+            """
+            \(reader) reads \(topic) in the order of its keys, which more partitions would break. Stop the producers, \
+            let the workers finish all jobs, and set martlet.share.order=none while you add partitions.
+            """)
+    }
+}
