@@ -312,8 +312,8 @@ let featuresTargets: [Target] = [
     library(
         "Features/Mirrors/MirrorController",
         [
-            "BugInjection", "Bytes", "Controller", "KafkaMessages", "KafkaProtocol", "MartletCollections",
-            "MartletConfiguration", "Metadata", "Mirroring", "SASL",
+            "Authorization", "BugInjection", "Bytes", "Controller", "KafkaMessages", "KafkaProtocol",
+            "MartletCollections", "MartletConfiguration", "Metadata", "Mirroring", "SASL",
         ], release: .size),
     library(
         "Features/Mirrors/MirrorService",
@@ -322,7 +322,8 @@ let featuresTargets: [Target] = [
             "GroupCoordinator", "GroupService", "HTTPClient", "KafkaClientCore", "KafkaConnections", "KafkaMessages",
             "KafkaProtocol", "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging",
             "MartletMetrics", "Metadata", "MirrorController", "Mirroring", "Partitions", "Records", "RegistryProtocol",
-            "RegistryService", "Replication", "Runtime", "SASL", "SchemaRegistry", "ServerAdmin", "TextFormats",
+            "RegistryService", "Replication", "Runtime", "SASL", "SchemaRegistry", "ServerAdmin", "ShareService",
+            "TextFormats",
         ], release: .unoptimized),
     library(
         "Features/Remote/RemoteStorage",
@@ -509,7 +510,10 @@ let cliTargets: [Target] = [
     tests("CLI/ArgumentParsing"),
     library(
         "CLI/DeclarationFiles",
-        ["AdminCore", "ArgumentParsing", "Authorization", "Bytes", "Declarations", "Metadata", "YAML"],
+        [
+            "AdminCore", "ArgumentParsing", "Authorization", "Bytes", "Declarations", "KafkaClientCore", "Metadata",
+            "YAML",
+        ],
         release: .unoptimized),
     tests("CLI/DeclarationFiles", ["Authorization", "Bytes", "Declarations", "Metadata", "YAML"]),
     library(

@@ -138,6 +138,11 @@ extension GroupSetting<String> {
             about: "Whether a dead record lets its key go on (continue), or blocks it until it is redriven or skipped.")
     )
 
+    public static let shareMirror = Self(
+        string(
+            "martlet.share.mirror", "", update: .clusterWide,
+            about: "The mirror that keeps this share group's settings equal to its source's. That mirror sets it."))
+
     public static let errorsDeadletterqueueTopicName = Self(
         string(
             "errors.deadletterqueue.topic.name", "", update: .clusterWide,
@@ -173,7 +178,7 @@ extension GroupKey {
         .streamsHeartbeatIntervalMs, .streamsSessionTimeoutMs, .streamsInitialRebalanceDelayMs,
         .streamsNumStandbyReplicas, .streamsTaskOffsetIntervalMs, .streamsAcceptableRecoveryLag,
         .streamsRackAwareAssignmentTags, .streamsAssignorName, .shareAutoOffsetReset, .shareIsolationLevel,
-        .shareRenewAcknowledgeEnable,
+        .shareRenewAcknowledgeEnable, .shareMirror,
         .errorsDeadletterqueueTopicName, .errorsDeadletterqueueCopyRecordEnable, .shareRetryBackoffMs,
         .shareRetryBackoffMaxMs, .shareFairLocksEnable, .shareOrder, .shareOrderOnDead, .shareDelayMs, .shareDelayMaxMs)
 }

@@ -183,10 +183,9 @@ package struct CheckList {
         let share = facts.groups.filter { $0.type?.lowercased() == "share" }.map(\.name)
         if !share.isEmpty {
             diagnosis.find(
-                .warning, "group.share", "the positions of share groups are not mirrored",
+                .note, "group.share", "share groups may get some finished jobs again",
                 why: "Brokers do not tell which records after a group's start offset are accepted.",
-                fix:
-                    "when their workers have stopped at the source, copy their start offsets and settings (docs/use/QUEUES.md):"
+                fix: "let their workers finish the jobs that they hold before you stop them:"
                     + lines(share))
         }
         // Brokers before Kafka 2.6 do not list the state.

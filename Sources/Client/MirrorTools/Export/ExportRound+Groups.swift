@@ -15,9 +15,10 @@ extension ExportRound {
     private typealias Offsets = [TopicPartition: GroupOffset]
 
     func exportOffsets() {
-        export.source.admin.survey.committedOffsets(
+        export.source.admin.survey.groups(
             matching: export.settings.groups,
-            completion: step(ExportTrouble.source) { [self] groups in
+            completion: step(ExportTrouble.source) { [self] surveyed in
+                let groups = surveyed.committedOffsets
                 let starts = Dictionary(pairs.map { ($0.partition, $0.target.lowerBound) }) { first, _ in first }
                 var translated: [(group: String, offsets: Offsets)] = []
                 var delay: ClientError?
@@ -30,7 +31,9 @@ extension ExportRound {
                 }
                 if delay == nil { export.ledgers = export.ledgers.filter { groups[$0.key] != nil } }
                 commit(translated[...]) { [self, delay] in
-                    finish(delay.map { .failure(.source($0)) } ?? .success(isComplete))
+                    exportShareGroups(surveyed.shareGroups, starts: starts) { [self] in
+                        finish(delay.map { .failure(.source($0)) } ?? .success(isComplete))
+                    }
                 }
             })
     }

@@ -7,6 +7,13 @@ import MartletKafkaProtocol
 import MartletMetadata
 import MartletMirroring
 
+/// The groups of a source, by name: what each has, or why that is not known.
+public struct SourceGroups {
+    /// Of all but share groups.
+    public var committedOffsets: [String: Result<[TopicPartition: GroupOffset], ClientError>] = [:]
+    public var shareGroups: [String: Result<SourceShareGroup, ClientError>] = [:]
+}
+
 /// What a mirror reads from its source, and so do the commands that mirror or compare topics.
 public struct SourceSurvey {
     package let client: Client
@@ -70,29 +77,67 @@ public struct SourceSurvey {
         }
     }
 
-    /// The committed offsets of each group that matches, or why they are not known.
-    public func committedOffsets(
-        matching groups: NamePatterns,
-        completion:
-            @escaping (Result<[String: Result<[TopicPartition: GroupOffset], ClientError>], ClientError>) -> Void
-    ) {
-        guard !groups.isEmpty else { return completion(.success([:])) }
-        client.admin.groups.list { [weak client] listed in
-            guard case .success(let all) = listed else { return completion(listed.map { _ in [:] }) }
-            var rest = Set(all.filter { $0.type?.lowercased() != "share" }.map(\.name).filter(groups.matches))
-            var found = [String: Result<[TopicPartition: GroupOffset], ClientError>]()
-            var count = rest.count
-            func queryNext() {
-                guard let group = rest.popFirst() else { return }
-                client?.committedOffsets(of: group) { result in
-                    found[group] = result
-                    count -= 1
-                    if count == 0 { completion(.success(found)) } else { queryNext() }
+    /// The groups whose names match.
+    public func groups(matching patterns: NamePatterns, completion: @escaping AdminCompletion<SourceGroups>) {
+        guard !patterns.isEmpty else { return completion(.success(SourceGroups())) }
+        let listed = orFail(completion) { (all: [ListedGroup]) in
+            let matching = all.filter { patterns.matches($0.name) }
+            let shared = Set(matching.filter { $0.type?.lowercased() == "share" }.map(\.name))
+            let others = Set(matching.map(\.name)).subtracting(shared)
+            let configured = orFail(completion) { (names: [String]) in
+                // A share group has its settings before its first worker creates it.
+                let candidates = shared.union(names.filter(patterns.matches)).subtracting(others)
+                query(others, by: { client.committedOffsets(of: $0, completion: $1) }) { offsets in
+                    query(candidates, by: { shareGroup(named: $0, exists: shared.contains($0), completion: $1) }) {
+                        shareGroups in
+                        completion(.success(SourceGroups(committedOffsets: offsets, shareGroups: shareGroups)))
+                    }
                 }
             }
-            if count == 0 { return completion(.success([:])) }
-            for _ in 0..<16 { queryNext() }
+            configuredGroups(completion: configured)
         }
+        client.admin.groups.list(completion: listed)
+    }
+
+    /// The names that have settings of groups. There are none if the source is older than Kafka 4.1, or does not tell.
+    private func configuredGroups(completion: @escaping AdminCompletion<[String]>) {
+        client.admin.settings.listNames(of: SettingsOwner.group) { result in
+            let hidden: [ClientError.Code] = [
+                .unsupportedVersion, .broker(.unsupportedVersion), .broker(.clusterAuthorizationFailed),
+            ]
+            guard case .failure(let error) = result, hidden.contains(error.code) else { return completion(result) }
+            completion(.success([]))
+        }
+    }
+
+    private func shareGroup(named name: String, exists: Bool, completion: @escaping AdminCompletion<SourceShareGroup>) {
+        let configured = orFail(completion) { (settings: [String: String]) in
+            let described = orFail(completion) { (progress: [TopicPartition: ShareProgress]) in
+                let group = SourceShareGroup(name: name, settings: settings, startOffsets: progress.mapValues(\.start))
+                completion(.success(group))
+            }
+            guard exists else { return described(.success([:])) }
+            client.admin.groups.progress(ofShareGroup: name, completion: described)
+        }
+        client.admin.groups.shareSettings(of: name, completion: configured)
+    }
+
+    /// Makes a request for each group, with at most 16 under way.
+    private func query<Value>(
+        _ groups: Set<String>, by request: @escaping (String, @escaping AdminCompletion<Value>) -> Void,
+        completion: @escaping ([String: Result<Value, ClientError>]) -> Void
+    ) {
+        guard !groups.isEmpty else { return completion([:]) }
+        var rest = groups
+        var results: [String: Result<Value, ClientError>] = [:]
+        func queryNext() {
+            guard let group = rest.popFirst() else { return }
+            request(group) { result in
+                results[group] = result
+                if results.count == groups.count { completion(results) } else { queryNext() }
+            }
+        }
+        for _ in 0..<16 { queryNext() }
     }
 
     /// All ACLs of the types that Kafka has, and the origins of those that a mirror of Martlet has imported.

@@ -21,6 +21,8 @@
 /// | 3 | The demotion of a broker (`DemotionRecord`). |
 /// | | The topic's id in each line of a log directory's checkpoints. |
 /// | 4 | In the state of a share partition: the earlier delays, the redeliveries and the scheduled keys of an ordered group. |
+/// | | The time of the first request and a digest of its parameters, in the cursors of the HTTP API. |
+/// | | The settings and start offsets of mirrored share groups. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -86,6 +88,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether brokers can be demoted.
     public var hasDemotions: Bool { self >= .three }
+
+    /// Whether every broker knows the setting `martlet.share.mirror`, and the start offsets in ManageMirrors.
+    public var hasMirroredShareGroups: Bool { self >= .four }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

@@ -19,6 +19,8 @@ public struct AlignmentReport: Sendable {
     /// 1. The source's topic gets a third partition, and the rules for topics here allow two.
     /// 2. The two mirrored partitions are at their ends, so the topic is promoted without the records of the third.
     public var problem: String?
+    /// The share groups that have the source's settings, so that their positions may follow.
+    public var shareGroups: [String] = []
 }
 
 extension Controller {
@@ -31,7 +33,9 @@ extension Controller {
         else { return ControllerResult(reply: AlignmentReport()) }
         var alignment = TopicAlignment(mirror: mirror, settings: settings, survey: survey, controller: self)
         for topic in survey.topics { alignment.align(topic, using: &generator) }
+        let groups = ShareGroupAlignment(of: survey.shareGroups, mirror: mirror, controller: alignment.controller)
         var allowed = survey
+        allowed.groups += groups.alignedGroups
         alignment.remarks += removeInvalidQuotas(from: &allowed)
         let changes = RuleAlignment(of: mirror, settings: settings, survey: allowed, image: alignment.controller.image)
             .changes
@@ -41,8 +45,10 @@ extension Controller {
         // The rules are stored together with new topics, so that a mirror topic is never open to more principals than
         // its source.
         return ControllerResult(
-            records: alignment.records + changes.prefix(Controller.maximumAclsPerRequest).joined(),
-            reply: AlignmentReport(remarks: alignment.remarks, problem: alignment.problems.first))
+            records: alignment.records + groups.records + changes.prefix(Controller.maximumAclsPerRequest).joined(),
+            reply: AlignmentReport(
+                remarks: alignment.remarks, problem: (alignment.problems + groups.problems).first,
+                shareGroups: groups.alignedGroups))
     }
 
     /// Returns a line for each quota that it has removed.

@@ -102,6 +102,7 @@ extension Controller {
             update.set(TopicKey.mirrorOrigins.name, of: .topic(topic.name), to: nil)
             patterns.insert(ResourcePattern(.topic, Name(topic.name)))
         }
+        if command.topics.isEmpty { ShareGroupAlignment.release(groupsOf: command.name, in: image, by: &update) }
         var rules: [AclBinding] = []
         for case .acl(let rule) in image.mirrors.rules(of: command.name) where patterns.contains(rule.pattern) {
             rules.append(rule)

@@ -16,9 +16,9 @@ import MartletServerAdmin
 
 /// Keeps all of a mirror but its records in line with the source, in *rounds* of these steps:
 ///
-/// 1. Survey the source: its topics, the offsets of its groups, its ACLs and its quotas.
+/// 1. Survey the source: its topics, its groups, its ACLs and its quotas.
 /// 2. Mirror the schemas.
-/// 3. Have the controller align this cluster's topics and rules with the survey.
+/// 3. Have the controller align this cluster's topics, rules and settings of share groups with the survey.
 /// 4. Send the groups' offsets to their coordinators.
 ///
 /// Each step calls the next one, or `finish` with a problem. A round needs nothing of the one before, so after a crash
@@ -45,8 +45,10 @@ final class MirrorReconciler {
         var survey: SourceSnapshot
         /// The source's committed offsets, by group.
         var offsets: [String: [TopicPartition: GroupOffset]] = [:]
-        /// The first reason why offsets were not committed, if trying again may help.
-        var offsetsFailure: String?
+        /// The start offsets of the share groups whose settings are mirrored, by group.
+        var startOffsets: [String: [TopicPartition: Int64]] = [:]
+        /// The first response that says why offsets were not stored.
+        var offsetsFailure: ManageMirrorsResponse?
         var status = MirrorStatus()
         /// Whether a command waits for this round, which therefore must find every change.
         let isRequested: Bool
@@ -55,6 +57,23 @@ final class MirrorReconciler {
             self.began = began
             self.isRequested = isRequested
             survey = SourceSnapshot(sourceCluster: "", targetCluster: targetCluster)
+        }
+
+        /// The groups whose positions are mirrored.
+        var groups: [String] { Array(offsets.keys) + startOffsets.keys }
+
+        /// A group's positions, as far as the mirrored topics reach. Those are given by their names at the source.
+        func positions(of group: String, in topics: [String: MirroredTopicStatus]) -> [MirrorCommand.SourceOffset] {
+            let committed = offsets[group, default: [:]].compactMap { partition, offset in
+                topics[partition.topic]?.offset(
+                    offset.offset, of: group, in: partition.partition, metadata: offset.metadata)
+            }
+            let starts = startOffsets[group, default: [:]].compactMap { partition, offset in
+                var start = topics[partition.topic]?.offset(offset, of: group, in: partition.partition, metadata: "")
+                start?.isOfShareGroup = true
+                return start
+            }
+            return committed + starts
         }
     }
 
@@ -217,10 +236,10 @@ final class MirrorReconciler {
 
     private func surveyGroups(_ round: Round, client: Client) {
         let surveyedTopics = Set(round.survey.topics.map(\.name))
-        client.admin.survey.committedOffsets(
+        client.admin.survey.groups(
             matching: settings.groups,
             completion: continuing(round) { [self] groups in
-                for (group, result) in groups.sorted(by: { $0.key < $1.key }) {
+                for (group, result) in groups.committedOffsets.sorted(by: { $0.key < $1.key }) {
                     switch result {
                     case .success(let allOffsets):
                         let offsets = allOffsets.filter { surveyedTopics.contains($0.key.topic) }
@@ -232,6 +251,13 @@ final class MirrorReconciler {
                         round.status.remarks.append("the offsets of group \(group) are not mirrored: \(error)")
                     }
                     round.survey.groups.append(group)
+                }
+                // Without its settings and its position, a share group would skip its jobs after the promotion.
+                for (_, result) in groups.shareGroups.sorted(by: { $0.key < $1.key }) {
+                    switch result {
+                    case .success(let group): round.survey.shareGroups.append(group)
+                    case .failure(let error): round.status.problem = sourceProblem(error)
+                    }
                 }
                 surveyACLs(round, client: client)
             })
@@ -301,6 +327,10 @@ final class MirrorReconciler {
             }
             round.status.remarks += report.remarks
             if let problem = report.problem { round.status.problem = problem }
+            let aligned = Set(report.shareGroups)
+            for group in round.survey.shareGroups where aligned.contains(group.name) {
+                round.startOffsets[group.name] = group.startOffsets
+            }
             mirrorOffsets(round)
         }
     }
@@ -324,17 +354,16 @@ final class MirrorReconciler {
     /// Audits changes as those of the principal `Mirror:NAME`, since no user has requested them.
     private func audit(_ changes: @autoclosure () -> [String], isConfirmed: Bool) {
         guard manager.audit.isComplete else { return }
-        let principal = Principal(type: "Mirror", name: Name(name))
         manager.audit.write(
             changes().map { .changed($0, request: "mirror", [], isConfirmed: isConfirmed) },
-            by: AuditedClient(principal: principal, host: settings.source, listener: ""))
+            by: AuditedClient(principal: .mirror(name), host: settings.source, listener: ""))
     }
 
     // MARK: 4. Offsets
 
     /// Finds out how far each partition is mirrored, because no offset beyond that is committed, and sends the offsets.
     private func mirrorOffsets(_ round: Round) {
-        guard !round.offsets.isEmpty else { return finish(round) }
+        guard !round.groups.isEmpty else { return finish(round) }
         supervisor.describe(name) { [self] statuses in
             guard !hasEnded else { return }
             let topics = statuses.first?.topics ?? []
@@ -345,7 +374,7 @@ final class MirrorReconciler {
 
     private func sendOffsets(_ round: Round, topics: [String: MirroredTopicStatus]) {
         var groupsByCoordinator: [NodeID: [String]] = [:]
-        for group in round.offsets.keys {
+        for group in round.groups {
             guard let coordinator = CoordinatorTopic.groups.locate(group, in: manager.host.topics)?.route.leader else {
                 manager.controllerChannel.create(CoordinatorTopic.groups.name)
                 finish(round, problem: "the topic for the offsets of groups is being created", retriesSoon: true)
@@ -353,11 +382,14 @@ final class MirrorReconciler {
             }
             groupsByCoordinator[coordinator, default: []].append(group)
         }
-        round.status.groups = Int32(clamping: round.offsets.count)
+        round.status.groups = Int32(clamping: round.groups.count)
         let collector = ResultCollector<Void>(count: groupsByCoordinator.count) { [self] _ in
             guard !hasEnded else { return }
             if let failure = round.offsetsFailure {
-                finish(round, problem: "offsets cannot be committed here: \(failure)", retriesSoon: true)
+                let reason = failure.errorMessage ?? "\(failure.errorCode)"
+                finish(
+                    round, problem: "offsets cannot be committed here: \(reason)",
+                    retriesSoon: failure.errorCode.isRetriable)
             } else {
                 finish(round)
             }
@@ -375,18 +407,13 @@ final class MirrorReconciler {
         completion: @escaping () -> Void
     ) {
         var remaining = requests
-        let command = remaining.next { group in
-            round.offsets[group, default: [:]].compactMap { partition, offset in
-                topics[partition.topic]?.offset(
-                    offset.offset, of: group, in: partition.partition, metadata: offset.metadata)
-            }
-        }
+        let command = remaining.next { round.positions(of: $0, in: topics) }
         guard let command else { return completion() }
         let hasMore = MirrorAction(rawValue: command.action) == .storeSomeOffsets
         supervisor.send(command, to: broker, timeout: .seconds(10)) { [self, remaining] response in
             guard !hasEnded else { return completion() }
             round.status.remarks += response.mirrors.flatMap(\.remarks)
-            if response.errorCode != .none, round.offsetsFailure == nil { round.offsetsFailure = response.errorMessage }
+            if response.errorCode != .none, round.offsetsFailure == nil { round.offsetsFailure = response }
             guard hasMore else { return completion() }
             // Without a status the broker may not have seen these groups, and would drop their ledgers at the round's
             // end.

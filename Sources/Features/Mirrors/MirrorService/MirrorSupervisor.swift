@@ -31,7 +31,8 @@ final class MirrorSupervisor {
         self.manager = manager
         connections = PeerConnections(purpose: "mirrors", context: manager.view.context, loop: manager.loop)
         epochs = LeaderEpochFinder(manager)
-        offsets = OffsetCommitter(coordinators: manager.groups, epochs: epochs, view: manager.view)
+        offsets = OffsetCommitter(
+            coordinators: manager.groups, shares: manager.shares, epochs: epochs, view: manager.view)
     }
 
     private var view: ClusterView { manager.view }

@@ -12,6 +12,7 @@ import MartletPartitions
 import MartletRegistryService
 import MartletReplication
 import MartletRuntime
+import MartletShareService
 
 /// The mirrored partitions that one shard leads, from their first fetch to their first own record.
 package final class MirroringService: ShardService {
@@ -21,6 +22,7 @@ package final class MirroringService: ShardService {
     let host: PartitionHost
     let writer: PartitionWriter
     let groups: GroupCoordinatorService
+    let shares: ShareGroupService
     let controllerChannel: ControllerChannel
     let schemas: SchemaRegistryService
     let audit: AuditLogger
@@ -42,6 +44,7 @@ package final class MirroringService: ShardService {
         writer = shard.writer
         controllerChannel = shard.controllerChannel
         groups = shard.service(GroupCoordinatorService.self)
+        shares = shard.service(ShareGroupService.self)
         schemas = shard.service(SchemaRegistryService.self)
         audit = shard.environment.access.audit
         self.peers = peers

@@ -10,6 +10,7 @@ import MartletKafkaProtocol
 import MartletMetadata
 import MartletMirroring
 import MartletRuntime
+import MartletShareService
 
 /// Commits the offsets that groups have at the source of a mirror, with the coordinators of this broker.
 final class OffsetCommitter {
@@ -27,15 +28,19 @@ final class OffsetCommitter {
     /// What a status says about a group whose commit has ended with one of these errors.
     private static let reasons: [ErrorCode: String] = [
         .unknownMemberId: "it has members here", .offsetOutOfRange: "it is further here than at the source",
+        .nonEmptyGroup: "it has workers here", .groupIdNotFound: "it is a group of another type here",
     ]
 
     private let coordinators: GroupCoordinatorService
+    private let shares: ShareGroupService
     private let epochs: LeaderEpochFinder
     private let view: ClusterView
     /// What this broker has committed, by mirror. That tells a mirror's offsets from those of consumers here.
     private var ledgers: [String: OffsetLedgers] = [:]
 
-    init(coordinators: GroupCoordinatorService, epochs: LeaderEpochFinder, view: ClusterView) {
+    init(coordinators: GroupCoordinatorService, shares: ShareGroupService, epochs: LeaderEpochFinder, view: ClusterView)
+    {
+        self.shares = shares
         self.coordinators = coordinators
         self.epochs = epochs
         self.view = view
@@ -48,7 +53,8 @@ final class OffsetCommitter {
 
     /// Commits those of the source's offsets that the groups' ledgers find due.
     ///
-    /// The response has an error if trying again may help, and a remark for each group that is left as it is.
+    /// The response has an error if trying again may help, or if a share group is left as it is. It has a remark for each
+    /// other group that is left as it is.
     ///
     /// - Parameters:
     ///   - offsets: all those of some groups of the mirror that this broker coordinates.
@@ -59,26 +65,34 @@ final class OffsetCommitter {
         let byGroup = Dictionary(grouping: offsets, by: \.group)
         let groups = byGroup.keys.sorted()
         ledgers[mirror, default: OffsetLedgers()].receive(groups, endsRound: endsRound)
+        let shareGroups = Set(offsets.filter(\.isOfShareGroup).map(\.group))
         let collector = ResultCollector<ErrorCode>(count: groups.count) { errors in
-            completion(Self.response(groups: groups, errors: errors))
+            completion(Self.response(groups: groups, errors: errors, shareGroups: shareGroups))
         }
         for (index, group) in groups.enumerated() {
-            commit(byGroup[group] ?? [], for: group, of: mirror) { error in collector.put(error, at: index) }
+            let own = byGroup[group] ?? []
+            if shareGroups.contains(group) {
+                setStartOffsets(own, of: group, mirror: mirror) { error in collector.put(error, at: index) }
+            } else {
+                commit(own, for: group, of: mirror) { error in collector.put(error, at: index) }
+            }
         }
     }
 
-    private static func response(groups: [String], errors: [ErrorCode]) -> ManageMirrorsResponse {
-        var firstRetriable: ControllerError?
+    private static func response(groups: [String], errors: [ErrorCode], shareGroups: Set<String>)
+        -> ManageMirrorsResponse
+    {
+        var failures: [ControllerError] = []
         var remarks: [String] = []
         for (group, error) in zip(groups, errors) where error != .none {
-            if !error.isRetriable {
-                let reason = reasons[error] ?? "\(error)"
+            let reason = reasons[error] ?? "\(error)"
+            if error.isRetriable || shareGroups.contains(group) {
+                failures.append(ControllerError(error, "group \(group): \(reason)"))
+            } else {
                 remarks.append("the offsets of group \(group) are not mirrored: \(reason)")
-            } else if firstRetriable == nil {
-                firstRetriable = ControllerError(error, "group \(group): \(error)")
             }
         }
-        var response = ManageMirrorsResponse(firstRetriable)
+        var response = ManageMirrorsResponse(failures.first)
         response.mirrors = [MirrorStatus(remarks: remarks)]
         return response
     }
@@ -190,6 +204,43 @@ final class OffsetCommitter {
                     now: now)
             }
             completion(.none)
+        }
+    }
+
+    // MARK: Share groups
+
+    /// Resets a share group in the partitions whose start offsets are due.
+    private func setStartOffsets(
+        _ offsets: [Offset], of group: String, mirror: String, completion: @escaping (ErrorCode) -> Void
+    ) {
+        let administration = shares.administration(of: group)
+        administration.readStates { [self] outcome in
+            let due: [ShareReset]
+            switch outcome {
+            case .success(let states): due = dueResets(among: offsets, from: states, by: ledgers[mirror]?[group])
+            case .failure(let error): return completion(error.code)
+            }
+            let stored: ShareGroupAdministration.Completion = { [self] error in
+                if let error { return completion(error.code) }
+                for offset in offsets {
+                    ledgers[mirror, default: OffsetLedgers()][group].committed(
+                        offset.offset, in: offset.topicPartition, now: now)
+                }
+                completion(.none)
+            }
+            if due.isEmpty { stored(nil) } else { administration.reset(to: due, completion: stored) }
+        }
+    }
+
+    private func dueResets(among offsets: [Offset], from states: ShareStates, by ledger: OffsetLedger?) -> [ShareReset]
+    {
+        let ledger = ledger ?? OffsetLedger()
+        return offsets.compactMap { offset in
+            guard let topic = view.image.topics[offset.topic], topic.partitions.indices.contains(Int(offset.partition))
+            else { return nil }
+            let key = TopicIDPartition(topicID: topic.id, partition: offset.partition)
+            let isDue = ledger.isStartDue(offset.offset, in: offset.topicPartition, present: states[key]?.startOffset)
+            return isDue ? ShareReset(partition: key, offset: offset.offset) : nil
         }
     }
 }

@@ -88,6 +88,7 @@ public struct ManageMirrorsRequest: KafkaRequest {
         public var partition: Int32 = 0
         public var offset: Int64 = 0
         public var metadata: String = ""
+        public var isOfShareGroup: Bool = false
 
         public init() {}
 
@@ -97,12 +98,14 @@ public struct ManageMirrorsRequest: KafkaRequest {
             partition: Int32 = 0,
             offset: Int64 = 0,
             metadata: String = "",
+            isOfShareGroup: Bool = false,
         ) {
             self.group = group
             self.topic = topic
             self.partition = partition
             self.offset = offset
             self.metadata = metadata
+            self.isOfShareGroup = isOfShareGroup
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -111,7 +114,13 @@ public struct ManageMirrorsRequest: KafkaRequest {
             partition = try cursor.int32()
             offset = try cursor.int64()
             metadata = try cursor.string(compact: true)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: isOfShareGroup = try field.bool()
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -120,7 +129,13 @@ public struct ManageMirrorsRequest: KafkaRequest {
             writer.write(partition)
             writer.write(offset)
             try writer.write(metadata, compact: true)
-            writer.writeUnsignedVarint(0)
+            let hasIsOfShareGroup = isOfShareGroup
+            writer.writeTagCount(hasIsOfShareGroup)
+            if hasIsOfShareGroup {
+                let start = writer.beginTaggedField(0)
+                writer.write(isOfShareGroup)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { 16 }

@@ -29,6 +29,15 @@ public struct OffsetLedger {
         return present < offset && offset != last.offset
     }
 
+    /// The same as `isDue` for the start offset of a share group.
+    ///
+    /// It follows every move at the source, even back behind what workers have finished here. A redrive or a reset at the
+    /// source makes old jobs unfinished again, and a position that stayed ahead would skip them.
+    public func isStartDue(_ offset: Int64, in partition: TopicPartition, present: Int64?) -> Bool {
+        guard let present else { return true }
+        return present != offset && written[partition]?.offset != offset
+    }
+
     public mutating func committed(
         _ offset: Int64, in partition: TopicPartition, verifiedInEpoch: Int32? = nil, now: MonotonicTime
     ) {

@@ -10,6 +10,8 @@ public struct SourceSnapshot: Sendable {
     public var topics: [SourceTopic] = []
     /// The groups whose offsets are mirrored.
     public var groups: [String] = []
+    /// The share groups that the mirror selects.
+    public var shareGroups: [SourceShareGroup] = []
     /// nil if unknown; the mirrored ACLs are then kept.
     public var acls: [AclBinding]?
     /// nil if they are not known.

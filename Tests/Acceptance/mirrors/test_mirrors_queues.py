@@ -1,0 +1,107 @@
+"""A mirror carries the settings and the position of a queue."""
+
+import json
+
+import pytest
+
+from testkit import brokers, mirrors, queues, selection
+from testkit.cli import call, run
+from testkit.http_api import Api
+from testkit.queues import acknowledge, numbers, offered, take
+from testkit.waiting import wait_until
+
+pytestmark = pytest.mark.martlet
+nightly = pytest.mark.nightly
+CREATE = ("queue", "create", "jobs", "--group", "workers")
+
+
+@pytest.fixture
+def source(make_broker):
+    return make_broker("source", settings=queues.SETTINGS).start()
+
+
+@pytest.fixture
+def target(make_broker):
+    return make_broker("target", settings=queues.SETTINGS | {"martlet.shards": 2}).start()
+
+
+def add(broker, jobs):
+    Api(broker).produce("jobs", *({"value": str(job)} for job in jobs))
+
+
+def settings(broker):
+    return call(broker, "config", "get", "--group", "workers")
+
+
+def start_offsets(broker):
+    described = run(broker, "group", "describe", "workers", "--json")
+    rows = json.loads(described.stdout)["partitions"] if described.returncode == 0 else []
+    return [row["committed"] for row in rows]
+
+
+def problem(target):
+    return json.loads(run(target, "mirror", "status", "m", "--json").stdout).get("problem") or ""
+
+
+def test_a_promoted_queue_has_its_settings_and_its_unfinished_jobs(source, target):
+    call(source, *CREATE, "--config", "martlet.share.delay.max.ms=2d")
+    add(source, range(5))
+    jobs = take(source, 4)
+    acknowledge(source, accept=[jobs[0], jobs[1], jobs[3]])
+    mirrors.create(source, target, "*")
+    call(source, "config", "set", "--group", "workers", queues.ORDERED)
+    mirrors.promote(target)
+    assert settings(target) == settings(source)
+    assert numbers(take(target, 3)) == [2, 3, 4]
+    assert offered(target) == []
+
+
+@nightly
+def test_a_queue_whose_first_worker_has_not_come_is_mirrored(source, target):
+    queues.Queue(source).add(range(3))
+    mirrors.create(source, target, "*")
+    mirrors.promote(target)
+    assert numbers(take(target, 3)) == [0, 1, 2]
+
+
+@nightly
+def test_the_position_follows_the_source_back_after_a_restart(source, target):
+    call(source, *CREATE)
+    add(source, range(3))
+    acknowledge(source, accept=take(source, 3))
+    mirrors.create(source, target, "*")
+    wait_until(lambda: start_offsets(target) == [3])
+    target.stop()
+    call(source, "group", "reset-offsets", "workers", "--all-topics", "--to-offset", "1", "--execute")
+    target.start()
+    mirrors.promote(target)
+    assert numbers(take(target, 2)) == [1, 2]
+
+
+@nightly
+def test_own_settings_are_kept_and_hold_up_the_promotion(source, target):
+    call(source, *CREATE)
+    add(source, [0])
+    call(target, "config", "set", "--group", "workers", "share.auto.offset.reset=latest")
+    run(target, "mirror", "create", "--name", "m", "--from", source.address, "*")
+    wait_until(lambda: "share group workers is not mirrored: it has other settings here" in problem(target))
+    assert "latest" in settings(target)
+    call(target, "config", "unset", "--group", "workers", "share.auto.offset.reset")
+    mirrors.promote(target)
+    assert numbers(take(target, 1)) == [0]
+
+
+@nightly
+def test_a_queue_goes_to_kafka_and_back(source, target, tmp_path):
+    selection.need("KAFKA_HOME")
+    call(source, *CREATE)
+    add(source, range(5))
+    acknowledge(source, accept=take(source, 2))
+    (tmp_path / "kafka").mkdir()
+    with brokers.Kafka(tmp_path / "kafka", settings=mirrors.SETTINGS) as kafka:
+        done = run(kafka, "mirror", "run", "--name", "out", "--from", source.address, "jobs", "--until-end", status=0)
+        assert "share group workers does not get errors.deadletterqueue" in done.stderr
+        assert start_offsets(kafka) == [2]
+        mirrors.create(kafka, target, "jobs")
+        mirrors.promote(target)
+    assert numbers(take(target, 3)) == [2, 3, 4]
