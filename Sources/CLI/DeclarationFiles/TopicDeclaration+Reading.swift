@@ -12,9 +12,18 @@ extension TopicDeclaration {
         self.init(line: fields.line, name: name, presence: try fields.presence())
         partitionCount = try fields.positiveInteger("partitions")
         replicationFactor = try fields.positiveInteger("replicationFactor")
-        for entry in try fields.mapping("config") {
-            settings[entry.key] = SettingUnits.expand(try TopicDeclaration.text(ofSetting: entry), of: entry.key)
+        settings = try fields.settings()
+    }
+}
+
+extension Fields {
+    /// The mapping `config`, without units.
+    func settings() throws(YAMLError) -> [String: String] {
+        var settings: [String: String] = [:]
+        for entry in try mapping("config") {
+            settings[entry.key] = SettingUnits.expand(try Fields.text(ofSetting: entry), of: entry.key)
         }
+        return settings
     }
 
     /// A list is joined with commas, as Kafka spells it.

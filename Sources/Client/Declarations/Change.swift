@@ -27,6 +27,11 @@ package struct Change: Equatable, Sendable {
         case alterSettings(topic: String, [Edit<String>])
         case addPartitions(topic: String, from: Int32, to: Int32)
         case deleteTopic(String)
+        case configureGroup(String, [Edit<String>])
+        /// Puts a share group at the first job of a topic.
+        case startGroup(String, topic: String)
+        case deleteGroup(String)
+        case deleteGroupSettings(group: String, names: [String])
         /// `stored` is nil for a new user.
         case setPassword(user: Name, stored: ClusterState.Password?)
         case deleteUser(Name)
@@ -45,7 +50,10 @@ package struct Change: Equatable, Sendable {
 extension Change.Action {
     /// The changes of a plan are made in the order of their stages, so that a run that stops halfway has done no harm.
     enum Stage: Comparable {
+        /// No worker meets a job under the brokers' defaults.
+        case groupSettings
         case topics
+        case groupPositions
         case quotas
         /// With `allow.everyone.if.no.acl.found`, the cluster's first rule shuts out everybody whom it does not name.
         case administrators
@@ -58,14 +66,21 @@ extension Change.Action {
         case revokedGrants
         case deletedUsers
         case revokedDenials
+        /// The brokers refuse this while workers run, which saves the queue's topics too.
+        case deletedGroups
         /// Records are deleted only when everything else has worked.
         case deletedTopics
+        case deletedGroupSettings
     }
 
     /// - Parameter caller: nil if it is not known.
     func stage(caller: Principal?) -> Stage {
         switch self {
         case .createTopic, .alterSettings, .addPartitions: .topics
+        case .configureGroup: .groupSettings
+        case .startGroup: .groupPositions
+        case .deleteGroup: .deletedGroups
+        case .deleteGroupSettings: .deletedGroupSettings
         case .alterQuota: .quotas
         case .addRule(let rule) where rule.permission == .deny: .denials
         case .addRule(let rule): rule.isOfAdministration && rule.mayApply(to: caller) ? .administrators : .grants

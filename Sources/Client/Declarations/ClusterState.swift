@@ -21,6 +21,23 @@ package struct ClusterState: Sendable {
         }
     }
 
+    /// What the cluster has under the name of a queue's group.
+    package struct Group: Sendable {
+        package enum Existence: Sendable {
+            case missing
+            case shareGroup
+            case otherType
+        }
+
+        package var existence = Existence.missing
+        /// Its own settings that concern share groups.
+        package var settings: [String: String] = [:]
+        /// The topics in which it has a position.
+        package var topics: Set<String> = []
+
+        package init() {}
+    }
+
     /// How the stored password of a user compares with the declared one.
     package enum Password: Sendable {
         case same
@@ -33,6 +50,8 @@ package struct ClusterState: Sendable {
 
     /// The declared topics that exist.
     package var topics: [String: Topic] = [:]
+    /// The groups of the declared queues.
+    package var groups: [String: Group] = [:]
     /// The declared users who exist.
     package var users: [Name: Password] = [:]
     /// All users who have a password; nil if they were not read.

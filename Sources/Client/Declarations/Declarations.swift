@@ -3,7 +3,9 @@ import MartletMetadata
 
 /// What a file says that a cluster shall have, or shall not have. No thing is declared in two ways.
 package struct Declarations: Equatable, Sendable {
+    /// They include the two topics of each queue.
     package var topics: [TopicDeclaration] = []
+    package var queues: [QueueDeclaration] = []
     package var users: [UserDeclaration] = []
     package var acls: [AclDeclaration] = []
     package var quotas: [QuotaDeclaration] = []
@@ -31,6 +33,25 @@ package struct TopicDeclaration: Equatable, Sendable {
         self.line = line
         self.name = name
         self.presence = presence
+    }
+}
+
+/// The share group of a queue.
+package struct QueueDeclaration: Equatable, Sendable {
+    package let line: Int
+    /// The topic of the jobs.
+    package let topic: String
+    package let group: String
+    package let presence: Presence
+    /// Of the group, without units.
+    package let settings: [String: String]
+
+    package init(line: Int, topic: String, group: String, presence: Presence, settings: [String: String]) {
+        self.line = line
+        self.topic = topic
+        self.group = group
+        self.presence = presence
+        self.settings = settings
     }
 }
 

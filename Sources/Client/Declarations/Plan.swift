@@ -5,6 +5,7 @@ package struct Plan: Equatable, Sendable {
     /// A part of a declared thing that the cluster has, that the file leaves out, and that stays.
     package enum Leftover: Equatable, Sendable {
         case setting(topic: String, name: String, value: String)
+        case groupSetting(group: String, name: String, value: String)
         case rule(AclBinding)
         case limit(ClientQuotaEntity, name: String, value: Double)
     }

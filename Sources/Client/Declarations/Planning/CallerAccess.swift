@@ -26,6 +26,7 @@ struct CallerAccess {
         switch change.action {
         case .setPassword, .deleteUser, .addRule, .removeRule: true
         case .createTopic, .alterSettings, .addPartitions, .deleteTopic, .alterQuota: false
+        case .configureGroup, .startGroup, .deleteGroup, .deleteGroupSettings: false
         }
     }
 

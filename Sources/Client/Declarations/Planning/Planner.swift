@@ -6,6 +6,8 @@ extension Plan {
         self.init()
         let topics = TopicPlanner(cluster: cluster, prunes: prunes)
         for topic in declarations.topics { topics.add(topic, to: &self) }
+        let queues = QueuePlanner(cluster: cluster, prunes: prunes)
+        for queue in declarations.queues { queues.add(queue, to: &self) }
         let quotas = QuotaPlanner(cluster: cluster, prunes: prunes)
         for quota in declarations.quotas { quotas.add(quota, to: &self) }
         let users = UserPlanner(cluster: cluster)

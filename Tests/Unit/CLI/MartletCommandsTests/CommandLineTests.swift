@@ -34,7 +34,8 @@ struct CommandLineTests {
         ["txn", "-h"], ["txn", "list", "-h"], ["txn", "describe", "-h"], ["txn", "abort", "-h"],
         ["txn", "find-hanging", "-h"], ["help", "completion"], ["help", "manual"], ["top", "-h"], ["get", "-h"],
         ["replay", "-h"], ["topic", "trim", "-h"], ["cluster", "clients", "-h"], ["remote", "-h"],
-        ["remote", "check", "-h"], ["queue", "-h"], ["queue", "create", "-h"], ["group", "dead-letters", "-h"],
+        ["remote", "check", "-h"], ["queue", "-h"], ["queue", "create", "-h"], ["queue", "list", "-h"],
+        ["queue", "describe", "-h"], ["queue", "delete", "-h"], ["group", "dead-letters", "-h"],
         ["topic", "analyze", "-h"], ["apply", "-h"],
     ])
     func helpTeaches(arguments: [String]) throws {

@@ -5,7 +5,8 @@ import MartletDeclarations
 struct ApplyCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "apply", abstract: "Create and change the topics, users, ACLs and quotas that a file declares",
+            commandName: "apply",
+            abstract: "Create and change the topics, queues, users, ACLs and quotas that a file declares",
             discussion: """
                 The file is YAML or JSON; docs/operate/APPLY.md has its format. The command prints a plan, lets the brokers \
                 validate it, and carries it out. A second run changes nothing. Only what the file marks with \

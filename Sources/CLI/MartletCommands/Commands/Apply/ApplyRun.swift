@@ -140,6 +140,8 @@ final class ApplyRun {
             session.report(located, changing: topic.settings.keys.sorted(), of: .topic(topic.name))
         case .alterSettings(let topic, let edits):
             session.report(located, changing: edits.map(\.name), of: .topic(topic))
+        case .configureGroup(let group, let edits):
+            session.report(located, changing: edits.map(\.name), of: .group(group))
         default: session.report(located)
         }
     }

@@ -8,8 +8,8 @@ extension Change.Action {
     /// Whether Kafka's request has `validateOnly`. For the others the planner predicts what the brokers will say.
     var canBeValidated: Bool {
         switch self {
-        case .createTopic, .alterSettings, .addPartitions, .alterQuota: true
-        case .deleteTopic, .setPassword, .deleteUser, .addRule, .removeRule: false
+        case .createTopic, .alterSettings, .addPartitions, .alterQuota, .configureGroup, .deleteGroupSettings: true
+        case .deleteTopic, .setPassword, .deleteUser, .addRule, .removeRule, .startGroup, .deleteGroup: false
         }
     }
 
@@ -38,6 +38,16 @@ extension Change.Action {
             admin.settings.alter(of: .topic(topic), overrides, validateOnly: validateOnly, completion: completion)
         case .addPartitions(let topic, _, let count):
             admin.topics.createPartitions(of: topic, count: count, validateOnly: validateOnly, completion: completion)
+        case .configureGroup(let group, let edits):
+            let overrides = edits.map { SettingOverride(name: $0.name, value: $0.new) }
+            admin.settings.alter(of: .group(group), overrides, validateOnly: validateOnly, completion: completion)
+        case .startGroup(let group, let topic):
+            admin.queues.start(group: group, in: topic) { completion($0.map { _ in }) }
+        case .deleteGroup(let group):
+            admin.groups.delete(group, completion: completion)
+        case .deleteGroupSettings(let group, let names):
+            let removals = names.map { SettingOverride(name: $0, value: nil) }
+            admin.settings.alter(of: .group(group), removals, validateOnly: validateOnly, completion: completion)
         case .alterQuota(let entity, let edits):
             let limits = edits.map { (key: $0.name, value: $0.new) }
             admin.quotas.alter(of: entity.ofClient, limits, validateOnly: validateOnly, completion: completion)

@@ -46,6 +46,7 @@ final class ClusterStateReader {
         if declarations.topics.contains(where: { withBrokerDefaults || $0.presence == .absent }) {
             steps.append(readBrokerSettings)
         }
+        for queue in declarations.queues { steps.append { self.readGroup(named: queue.group, completion: $0) } }
         if !declarations.quotas.isEmpty { steps.append(readQuotas) }
         if !declarations.acls.isEmpty || !declarations.users.isEmpty { steps += [readRules, readClusterPermissions] }
         if declarations.acls.contains(where: { $0.rules.contains(where: \.isForSubnet) }) { steps.append(readFeatures) }
@@ -135,6 +136,27 @@ final class ClusterStateReader {
         var values: [String: String] = [:]
         for setting in settings { values[setting.name] = setting.value }
         return values
+    }
+
+    // MARK: Queues
+
+    private func readGroup(named name: String, completion: @escaping AdminCompletion<Void>) {
+        let groups = client.admin.groups
+        state.groups[name] = ClusterState.Group()
+        let positioned = orFail(completion) { [self] (progress: [TopicPartition: ShareProgress]) in
+            state.groups[name]?.topics = Set(progress.keys.map(\.topic))
+            completion(.success(()))
+        }
+        let found = orFail(completion) { [self] (group: GroupDescription?) in
+            guard let group else { return completion(.success(())) }
+            state.groups[name]?.existence = group.kind == .share ? .shareGroup : .otherType
+            groups.progress(ofShareGroup: name, completion: positioned)
+        }
+        let configured = orFail(completion) { [self] (settings: [String: String]) in
+            state.groups[name]?.settings = settings
+            groups.find(name, completion: found)
+        }
+        groups.shareSettings(of: name, completion: configured)
     }
 
     // MARK: Quotas, ACLs and users

@@ -28,9 +28,11 @@ extension Change.Action {
             if let factor = topic.replicationFactor { details.append("replication factor \(factor)") }
             details += topic.settings.map { "\($0.key)=\($0.value)" }.sorted()
             return "create topic \(topic.name)" + (details.isEmpty ? "" : " with \(details.joined(separator: ", "))")
-        case .alterSettings(let topic, let edits):
-            let texts = edits.map { "\($0.name) \($0.old ?? "(default)") -> \($0.new ?? "(default)")" }
-            return "change topic \(topic): \(texts.joined(separator: ", "))"
+        case .alterSettings(let topic, let edits): return "change topic \(topic): \(edits.text)"
+        case .configureGroup(let group, let edits): return "change group \(group): \(edits.text)"
+        case .startGroup(let group, let topic): return "start group \(group) at the first job of topic \(topic)"
+        case .deleteGroup(let group): return "delete group \(group) with its positions"
+        case .deleteGroupSettings(let group, _): return "delete the settings of group \(group)"
         case .addPartitions(let topic, let old, let new): return "add partitions to topic \(topic): \(old) -> \(new)"
         case .deleteTopic(let topic): return "delete topic \(topic) with all its records"
         case .setPassword(let user, stored: nil): return "create user \(user)"
@@ -55,6 +57,11 @@ extension Change.Action {
         case .addPartitions(let topic, _, _):
             JSON(members: ["action": .string("add-partitions"), "topic": .string(topic)])
         case .deleteTopic(let topic): JSON(members: ["action": .string("delete-topic"), "topic": .string(topic)])
+        case .configureGroup(let group, _), .deleteGroupSettings(let group, _):
+            JSON(members: ["action": .string("alter-group"), "group": .string(group)])
+        case .startGroup(let group, let topic):
+            JSON(members: ["action": .string("start-group"), "group": .string(group), "topic": .string(topic)])
+        case .deleteGroup(let group): JSON(members: ["action": .string("delete-group"), "group": .string(group)])
         case .setPassword(let user, _): JSON(members: ["action": .string("set-password"), "user": .string(user.text)])
         case .deleteUser(let user): JSON(members: ["action": .string("delete-user"), "user": .string(user.text)])
         case .addRule(let rule): JSON(members: ["action": .string("add-acl"), "acl": rule.json])
@@ -65,10 +72,17 @@ extension Change.Action {
     }
 }
 
+extension [Edit<String>] {
+    fileprivate var text: String {
+        map { "\($0.name) \($0.old ?? "(default)") -> \($0.new ?? "(default)")" }.joined(separator: ", ")
+    }
+}
+
 extension Plan.Leftover {
     var text: String {
         switch self {
         case .setting(let topic, let name, let value): "\(name)=\(value) of topic \(topic)"
+        case .groupSetting(let group, let name, let value): "\(name)=\(value) of group \(group)"
         case .rule(let rule): "ACL: \(rule.text)"
         case .limit(let entity, let name, let value): "\(name)=\(value.quotaText) of \(entity.ofClient.text)"
         }

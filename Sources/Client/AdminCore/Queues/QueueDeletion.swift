@@ -1,0 +1,133 @@
+import MartletBytes
+import MartletKafkaClientCore
+import MartletKafkaMessages
+import MartletKafkaProtocol
+
+/// Deletes what `QueueCreation` has created. Its methods are in the order of its steps.
+///
+/// It deletes nothing if the queue shares a part with anything else. The group goes first, because the brokers refuse that
+/// while workers run. Its settings go last: they show that the names belong to a queue, so an interrupted run can be repeated.
+package final class QueueDeletion {
+    package let name: String
+    /// The share group. Until the run has found it, this is the given name or else the queue's.
+    package private(set) var group: String
+    /// What this run has deleted so far, like `topic mails`.
+    package private(set) var deletedParts: [String] = []
+    private let isGroupGiven: Bool
+    private let client: Client
+    private var deadLetterTopic = ""
+    private var queues: [QueueSummary] = []
+
+    /// - Parameter group: nil for the share group that reads the topic.
+    package init(name: String, group: String?, client: Client) {
+        self.name = name
+        self.group = group ?? name
+        isGroupGiven = group != nil
+        self.client = client
+    }
+
+    /// - Parameter completion: fails with POLICY_VIOLATION if there is no such queue or a part is shared, and with
+    ///   NON_EMPTY_GROUP while workers run.
+    package func run(completion: @escaping AdminCompletion<Void>) {
+        let steps = [
+            findGroup, checkSettings, checkOtherQueues, checkOtherReaders, deleteGroup, deleteTopics, deleteSettings,
+        ]
+        client.changeEach(steps, completion: completion) { step, next in step(next) }
+    }
+
+    private func refusal(_ reason: String) -> Result<Void, ClientError> {
+        .failure(ClientError(.broker(.policyViolation), "nothing was deleted, because \(reason)"))
+    }
+
+    private func findGroup(completion: @escaping AdminCompletion<Void>) {
+        let listed = orFail(completion) { [self] (list: PartialList<QueueSummary>) in
+            if let problem = list.problems.first { return completion(.failure(problem)) }
+            queues = list.items
+            if !isGroupGiven, let reader = queues.first(where: { $0.group.topics.contains(name) }) {
+                group = reader.groupName
+            }
+            completion(.success(()))
+        }
+        client.admin.queues.list(completion: listed)
+    }
+
+    private func checkSettings(completion: @escaping AdminCompletion<Void>) {
+        let read = orFail(completion) { [self] (settings: [String: String]) in
+            let isQueue = settings[NewQueue.deadLetterTopicSetting] == deadLetterTopic
+            completion(
+                isQueue
+                    ? .success(()) : refusal("\(name) is no queue whose group \(group) writes to \(deadLetterTopic)"))
+        }
+        let named = orFail(completion) { [self] (topic: String) in
+            deadLetterTopic = topic
+            client.admin.groups.shareSettings(of: group, completion: read)
+        }
+        client.admin.queues.deadLetterTopic(of: name, completion: named)
+    }
+
+    private func checkOtherQueues(completion: @escaping AdminCompletion<Void>) {
+        for queue in queues {
+            if queue.groupName == group, let other = queue.group.topics.first(where: { $0 != name }) {
+                return completion(refusal("group \(group) also reads topic \(other)"))
+            }
+            if queue.groupName != group, queue.deadLetterTopic == deadLetterTopic {
+                return completion(refusal("group \(queue.groupName) also writes to topic \(deadLetterTopic)"))
+            }
+        }
+        completion(.success(()))
+    }
+
+    private func checkOtherReaders(completion: @escaping AdminCompletion<Void>) {
+        let summarized = orFail(completion) { [self] (summaries: PartialList<GroupSummary>) in
+            if let problem = summaries.problems.first { return completion(.failure(problem)) }
+            for other in summaries.items {
+                guard let topic = other.topics.first(where: [name, deadLetterTopic].contains) else { continue }
+                return completion(refusal("group \(other.group.name) also reads topic \(topic)"))
+            }
+            completion(.success(()))
+        }
+        let listed = orFail(completion) { [self] (all: [ListedGroup]) in
+            let others = all.filter { $0.name != group && $0.name != redriveProgressGroup(of: group) }
+            client.admin.groups.summarize(others, completion: summarized)
+        }
+        client.admin.groups.list(completion: listed)
+    }
+
+    private func deleteGroup(completion: @escaping AdminCompletion<Void>) {
+        let deleted = orFail(completion) { [self] (_: Void) in
+            deletedParts.append("group \(group)")
+            completion(.success(()))
+        }
+        let found = orFail(completion) { [self] (existing: GroupDescription?) in
+            guard existing?.kind == .share else { return completion(.success(())) }
+            client.admin.groups.delete(group, completion: deleted)
+        }
+        client.admin.groups.find(group, completion: found)
+    }
+
+    /// The brokers delete the progress of redrives together with the dead-letter topic.
+    private func deleteTopics(completion: @escaping AdminCompletion<Void>) {
+        client.changeEach([name, deadLetterTopic], completion: completion) { [self] topic, next in
+            client.admin.topics.delete([topic]) { [self] outcomes in
+                switch outcomes[0].result {
+                case .success: deletedParts.append("topic \(topic)")
+                case .failure(let error) where error.code == .broker(.unknownTopicOrPartition): break
+                case .failure(let error): return next(.failure(error))
+                }
+                next(.success(()))
+            }
+        }
+    }
+
+    private func deleteSettings(completion: @escaping AdminCompletion<Void>) {
+        let removed = orFail(completion) { [self] (_: Void) in
+            deletedParts.append("the settings of group \(group)")
+            completion(.success(()))
+        }
+        let read = orFail(completion) { [self] (settings: [String: String]) in
+            let removals = settings.keys.sorted().map { SettingOverride(name: $0, value: nil) }
+            client.admin.settings.alter(of: .group(group), removals, completion: removed)
+        }
+        client.admin.groups.shareSettings(of: group, completion: read)
+    }
+}
