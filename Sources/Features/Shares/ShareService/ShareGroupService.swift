@@ -90,11 +90,13 @@ package final class ShareGroupService: ShardService {
     }
 
     /// Calls the coordinator of a group, which has to be on this broker.
+    ///
+    /// - Parameter owner: as in `GroupClient`. A partition's leader does not know the user.
     func callCoordinator(
-        of group: String, with command: ShareStateCommand,
+        of group: String, with command: ShareStateCommand, owner: StateOwner? = .anonymous,
         completion: @escaping (Result<ShareStates, ControllerError>) -> Void
     ) {
-        groups.call(group, .shareState(Name(group), command, owner: .anonymous)) { outcome in
+        groups.call(group, .shareState(Name(group), command, owner: owner)) { outcome in
             switch outcome {
             case .success(.shareState(let result)): completion(result.mapError { ControllerError($0.code, $0.message) })
             case .success: preconditionFailure("the coordinator replied to another command")

@@ -126,7 +126,7 @@ struct GroupAdmission {
         switch command {
         case .claim(let partition, _, _): return states[partition] == nil
         case .alter(let resets), .start(let resets): return resets.contains { states[$0.partition] == nil }
-        default: return false
+        case .write, .read, .delete: return false
         }
     }
 

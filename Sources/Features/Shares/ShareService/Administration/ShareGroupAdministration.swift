@@ -8,6 +8,7 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 
 /// Reads, sets and deletes the positions of one share group, on the broker that coordinates it.
@@ -26,6 +27,8 @@ package struct ShareGroupAdministration {
 
     let service: ShareGroupService
     let group: String
+    /// The user against whose budget new positions count. It is nil for a mirror, whose positions are never refused.
+    let owner: StateOwner?
 
     /// Reads the stored states. A group that does not exist, or is of another kind, has none.
     package func readStates(completion: @escaping (Result<ShareStates, ControllerError>) -> Void) {
@@ -65,7 +68,7 @@ package struct ShareGroupAdministration {
     private var router: ShareRouter { service.environment.router }
 
     private func submit(_ command: ShareStateCommand, completion: @escaping Completion) {
-        service.callCoordinator(of: group, with: command) { outcome in
+        service.callCoordinator(of: group, with: command, owner: owner) { outcome in
             switch outcome {
             case .success: completion(nil)
             case .failure(let error): completion(error)
@@ -144,7 +147,7 @@ package struct ShareGroupAdministration {
 }
 
 extension ShareGroupService {
-    package func administration(of group: String) -> ShareGroupAdministration {
-        ShareGroupAdministration(service: self, group: group)
+    package func administration(of group: String, for owner: StateOwner? = nil) -> ShareGroupAdministration {
+        ShareGroupAdministration(service: self, group: group, owner: owner)
     }
 }

@@ -41,7 +41,7 @@ enum AlterShareGroupOffsetsHandler {
             respond(error == nil ? response : Response(error))
         }
         let positions = offsets.map { ShareReset(partition: $0.key, offset: $0.value) }
-        let group = service.administration(of: body.groupId)
+        let group = service.administration(of: body.groupId, for: context.stateOwner)
         if body.keepsPositions {
             group.start(at: positions, completion: changed)
         } else {
