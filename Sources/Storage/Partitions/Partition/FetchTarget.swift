@@ -49,7 +49,7 @@ public struct FetchTarget: Sendable {
     }
 
     /// About what a fetch session keeps in memory for it.
-    public var memoryBytes: Int { 320 + key.name.text.utf8.count }
+    public var memoryBytes: Int { 368 + key.name.text.utf8.count }
 }
 
 /// How a fetch reads.

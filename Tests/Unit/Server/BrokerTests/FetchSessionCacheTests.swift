@@ -84,7 +84,7 @@ import Testing
             #expect(fits)
             opened.append(session)
         }
-        #expect(opened.count == FetchSessionCache.maximumMemoryBytes / (1_000 * 10_320))
+        #expect(opened.count == FetchSessionCache.maximumMemoryBytes / (1_000 * 10_368))
         #expect(cache.memoryBytes <= FetchSessionCache.maximumMemoryBytes)
         let first = try #require(opened.first)
         let fits = cache.update(
