@@ -752,6 +752,17 @@ def test_beyond_the_limit_of_keys_the_partition_waits_and_doctor_says_why(broker
 
 
 @nightly
+def test_a_partition_with_the_most_blocked_keys_can_be_redriven(broker, queue):
+    queue.set(ORDERED, BLOCKING, "share.record.lock.duration.ms=60000")
+    add(queue, *[(job, f"key-{job}") for job in range(10_000)])
+    for _ in range(100):
+        acknowledge(broker, reject=take(broker, 100))
+    wait_until(lambda: state(queue)["dead"] == 10_000)
+    assert redrive(queue, "--execute")[0] == 10_000
+    assert numbers(take(broker, 1)) == [0]
+
+
+@nightly
 def test_jobs_that_are_deleted_behind_a_dead_one_are_reported_without_a_worker(broker, queue):
     queue.set(ORDERED, BLOCKING)
     add(queue, *[(number, "ann") for number in range(5)], (5, "bob"))

@@ -158,7 +158,7 @@ public struct InFlightRecords {
         _ runs: [AcknowledgementRun], by member: Name, recordKeys: [Int64: KeyHash] = [:], now: MonotonicTime,
         rules: ShareRules
     ) throws(ShareError) {
-        try checkRoomForRedeliveries(in: recordKeys.values)
+        try checkRoomForRedeliveries(of: recordKeys)
         for run in runs {
             switch run.action {
             case .resolve(.redeliver): try checkRedelivery(of: run.offsets)
@@ -357,9 +357,12 @@ public struct InFlightRecords {
         }
     }
 
-    private func checkRoomForRedeliveries(in redelivered: some Collection<KeyHash>) throws(ShareError) {
-        guard keys.ordersRedeliveries, !redelivered.isEmpty else { return }
-        guard keys.redeliveryCount < Self.maximumRanges, redelivered.allSatisfy(keys.hasRoom) else {
+    /// Only a finished record joins its key and needs room. A dead one that blocks its key has the turn already. If it were
+    /// refused too, a partition whose keys are all blocked could never go on.
+    private func checkRoomForRedeliveries(of recordKeys: [Int64: KeyHash]) throws(ShareError) {
+        let finished = recordKeys.filter { offset, _ in indices(of: offset..<offset + 1).isEmpty }
+        guard keys.ordersRedeliveries, !finished.isEmpty else { return }
+        guard keys.redeliveryCount < Self.maximumRanges, finished.values.allSatisfy(keys.hasRoom) else {
             throw ShareError(.throttlingQuotaExceeded, message: "Too many keys of the partition wait for workers.")
         }
     }
