@@ -13,7 +13,7 @@ struct ClusterSetFeaturesCommand: ParsableCommand {
                 it, and brokers that do not support it cannot join afterwards. martlet.format.version cannot be lowered.
                 """,
             examples: [
-                Example("finish an upgrade of Martlet", "martlet cluster set-features martlet.format.version=3"),
+                Example("finish an upgrade of Martlet", "martlet cluster set-features martlet.format.version=4"),
                 Example("the levels of Kafka 4.4", "martlet cluster set-features metadata.version=33 share.version=2"),
                 Example(
                     "back to those of Kafka 4.3",
