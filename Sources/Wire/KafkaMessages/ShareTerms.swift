@@ -21,6 +21,10 @@ public enum DeadLetterHeader: String, CaseIterable, Sendable {
     case message = "__dlq.errors.message"
     /// Martlet's own, on a letter without a copy: in another topic of the same name the offset would mean another record.
     case topicID = "__martlet.dlq.topic.id"
+    /// Martlet's own, on a letter with a copy: `TOPIC_ID/TIMESTAMP` of the original. It tells jobs with equal content apart.
+    case copyOf = "__martlet.dlq.copy.of"
+    /// Martlet's own: when the group began in the partition, or was last reset there, in milliseconds since 1970.
+    case originTimestamp = "__martlet.dlq.group.since"
 
     public init?(key: some Collection<UInt8>) { self.init(rawValue: String(decoding: key, as: UTF8.self)) }
 }
@@ -28,6 +32,15 @@ public enum DeadLetterHeader: String, CaseIterable, Sendable {
 /// Whether a setting of a group concerns only share groups. A name with such a setting is reserved for a share group.
 public func isShareGroupSetting(_ name: String) -> Bool {
     ["share.", "martlet.share.", "errors.deadletterqueue."].contains { name.hasPrefix($0) }
+}
+
+/// Martlet's own: what a leader's claim of a share group's state creates, if that is missing. Each case includes those before it.
+public enum ShareClaimCreation: Comparable, Sendable {
+    /// For anything but a fetch. A late acknowledgement must not bring a deleted position back.
+    case nothing
+    case position
+    /// For a worker without a session. It sends no heartbeat, which would have created the group.
+    case group
 }
 
 /// The group whose offsets say which dead letters of a share group have been sent back.

@@ -23,6 +23,7 @@
 /// | 4 | In the state of a share partition: the earlier delays, the redeliveries and the scheduled keys of an ordered group. |
 /// | | The time of the first request and a digest of its parameters, in the cursors of the HTTP API. |
 /// | | The settings and start offsets of mirrored share groups. |
+/// | | The headers by which a dead letter names the original of its copy, and the last reset of its group. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -70,6 +71,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether the state of a share partition has the earlier delays, the redeliveries and the scheduled keys of an ordered group.
     public var hasShareKeyDetails: Bool { self >= .four }
+
+    /// Whether every broker knows the headers `DeadLetterHeader.copyOf` and `originTimestamp`.
+    public var hasDeadLetterOrigins: Bool { self >= .four }
 
     /// Whether the cursors and event ids of the HTTP API begin with a version.
     public var hasVersionedCursors: Bool { self >= .one }

@@ -39,6 +39,7 @@ public struct ShareStateRequest: KafkaRequest {
         public var topicId: UUID = .zero
         public var partition: Int32 = 0
         public var payload: [UInt8] = []
+        public var requiresPosition: Bool = false
 
         public init() {}
 
@@ -48,12 +49,14 @@ public struct ShareStateRequest: KafkaRequest {
             topicId: UUID = .zero,
             partition: Int32 = 0,
             payload: [UInt8] = [],
+            requiresPosition: Bool = false,
         ) {
             self.kind = kind
             self.groupId = groupId
             self.topicId = topicId
             self.partition = partition
             self.payload = payload
+            self.requiresPosition = requiresPosition
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -62,7 +65,13 @@ public struct ShareStateRequest: KafkaRequest {
             topicId = try cursor.uuid()
             partition = try cursor.int32()
             payload = try cursor.bytes(compact: true)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: requiresPosition = try field.bool()
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -71,7 +80,13 @@ public struct ShareStateRequest: KafkaRequest {
             writer.write(topicId)
             writer.write(partition)
             try writer.write(payload, compact: true)
-            writer.writeUnsignedVarint(0)
+            let hasRequiresPosition = requiresPosition
+            writer.writeTagCount(hasRequiresPosition)
+            if hasRequiresPosition {
+                let start = writer.beginTaggedField(0)
+                writer.write(requiresPosition)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { 24 }

@@ -303,6 +303,8 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         public var deletedCount: Int64 = 0
         public var deliveryProblem: String? = nil
         public var deferral: Deferral? = nil
+        public var originOffset: Int64 = -1
+        public var originTimestamp: Int64 = -1
 
         public init() {}
 
@@ -316,6 +318,8 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             deletedCount: Int64 = 0,
             deliveryProblem: String? = nil,
             deferral: Deferral? = nil,
+            originOffset: Int64 = -1,
+            originTimestamp: Int64 = -1,
         ) {
             self.retryCount = retryCount
             self.archivingCount = archivingCount
@@ -326,6 +330,8 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.deletedCount = deletedCount
             self.deliveryProblem = deliveryProblem
             self.deferral = deferral
+            self.originOffset = originOffset
+            self.originTimestamp = originTimestamp
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -340,6 +346,8 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
                 case 10001: deletedCount = try field.int64()
                 case 10002: deliveryProblem = try field.nullableString(compact: true)
                 case 10003: deferral = try field.nullableStructure(version: version)
+                case 10004: originOffset = try field.int64()
+                case 10005: originTimestamp = try field.int64()
                 default: return false
                 }
                 return true
@@ -356,7 +364,9 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             let hasDeletedCount = deletedCount != 0
             let hasDeliveryProblem = deliveryProblem != nil
             let hasDeferral = deferral != nil
-            writer.writeTagCount(hasRewoundCount, hasDeletedCount, hasDeliveryProblem, hasDeferral)
+            let hasOriginOffset = originOffset != -1
+            let hasOriginTimestamp = originTimestamp != -1
+            writer.writeTagCount(hasRewoundCount, hasDeletedCount, hasDeliveryProblem, hasDeferral, hasOriginOffset, hasOriginTimestamp)
             if hasRewoundCount {
                 let start = writer.beginTaggedField(10000)
                 writer.write(rewoundCount)
@@ -375,6 +385,16 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             if hasDeferral {
                 let start = writer.beginTaggedField(10003)
                 try writer.writeNullable(deferral, version: version)
+                writer.insertSize(at: start)
+            }
+            if hasOriginOffset {
+                let start = writer.beginTaggedField(10004)
+                writer.write(originOffset)
+                writer.insertSize(at: start)
+            }
+            if hasOriginTimestamp {
+                let start = writer.beginTaggedField(10005)
+                writer.write(originTimestamp)
                 writer.insertSize(at: start)
             }
         }

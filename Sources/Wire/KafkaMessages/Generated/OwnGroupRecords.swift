@@ -143,6 +143,8 @@ public struct SharePartitionValue: KafkaMessage {
     public var blockingCount: Int64 = 0
     public var lagStartOffset: Int64 = -1
     public var failures: [ShareFailure] = []
+    public var keyLockMs: Int64 = 0
+    public var origin: ShareOrigin? = nil
 
     public init() {}
 
@@ -167,6 +169,8 @@ public struct SharePartitionValue: KafkaMessage {
         blockingCount: Int64 = 0,
         lagStartOffset: Int64 = -1,
         failures: [ShareFailure] = [],
+        keyLockMs: Int64 = 0,
+        origin: ShareOrigin? = nil,
     ) {
         self.claim = claim
         self.sequence = sequence
@@ -188,6 +192,8 @@ public struct SharePartitionValue: KafkaMessage {
         self.blockingCount = blockingCount
         self.lagStartOffset = lagStartOffset
         self.failures = failures
+        self.keyLockMs = keyLockMs
+        self.origin = origin
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -214,6 +220,8 @@ public struct SharePartitionValue: KafkaMessage {
             case 5: blockingCount = try field.int64()
             case 6: lagStartOffset = try field.int64()
             case 7: failures = try field.array(compact: true, version: version)
+            case 8: keyLockMs = try field.int64()
+            case 9: origin = try field.nullableStructure(version: version)
             default: return false
             }
             return true
@@ -242,7 +250,9 @@ public struct SharePartitionValue: KafkaMessage {
         let hasBlockingCount = blockingCount != 0
         let hasLagStartOffset = lagStartOffset != -1
         let hasFailures = !failures.isEmpty
-        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName, hasDeletedCount, hasScheduledCount, hasBlockingCount, hasLagStartOffset, hasFailures)
+        let hasKeyLockMs = keyLockMs != 0
+        let hasOrigin = origin != nil
+        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName, hasDeletedCount, hasScheduledCount, hasBlockingCount, hasLagStartOffset, hasFailures, hasKeyLockMs, hasOrigin)
         if hasLogHistory {
             let start = writer.beginTaggedField(0)
             try writer.writeNullable(logHistory, version: version)
@@ -281,6 +291,16 @@ public struct SharePartitionValue: KafkaMessage {
         if hasFailures {
             let start = writer.beginTaggedField(7)
             try writer.writeArray(failures, compact: true, version: version)
+            writer.insertSize(at: start)
+        }
+        if hasKeyLockMs {
+            let start = writer.beginTaggedField(8)
+            writer.write(keyLockMs)
+            writer.insertSize(at: start)
+        }
+        if hasOrigin {
+            let start = writer.beginTaggedField(9)
+            try writer.writeNullable(origin, version: version)
             writer.insertSize(at: start)
         }
     }
@@ -375,5 +395,34 @@ public struct SharePartitionValue: KafkaMessage {
         }
 
         public static func minimumSize(version: Int16) -> Int { 10 }
+    }
+
+    public struct ShareOrigin: KafkaStructure {
+        public var offset: Int64 = 0
+        public var timestamp: Int64 = 0
+
+        public init() {}
+
+        public init(
+            offset: Int64 = 0,
+            timestamp: Int64 = 0,
+        ) {
+            self.offset = offset
+            self.timestamp = timestamp
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            offset = try cursor.int64()
+            timestamp = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(offset)
+            writer.write(timestamp)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 17 }
     }
 }
