@@ -9,6 +9,8 @@ import MartletRuntime
 
 /// The connection of one command to a cluster: an event loop on the main thread, a client, and the exit status.
 package final class ClusterSession {
+    private static let interrupts = [SIGINT, SIGTERM]
+
     package let eventLoop: EventLoop
     package let loop: SocketClientLoop
     package let client: Client
@@ -47,6 +49,13 @@ package final class ClusterSession {
 
     package var admin: AdminClient { client.admin }
 
+    /// Whether a signal has arrived for which `onInterrupt` is still to be called.
+    package var isInterruptPending: Bool {
+        var pending = sigset_t()
+        sigpending(&pending)
+        return Self.interrupts.contains { sigismember(&pending, $0) == 1 }
+    }
+
     /// Runs `body`, then the loop until `finish` is called.
     ///
     /// - Parameter createsTopics: whether brokers may create a missing topic when it is first used, if they are
@@ -56,7 +65,7 @@ package final class ClusterSession {
         _ options: ClusterOptions, createsTopics: Bool = false, _ body: (ClusterSession) -> Void
     ) throws {
         ProcessSetup.ignoreBrokenPipes()
-        ProcessSetup.block([SIGINT, SIGTERM])
+        ProcessSetup.block(interrupts)
         let pool = try BlockingPool(name: "input", threads: 2)
         var session: ClusterSession?
         var signalError: SystemError?
@@ -64,7 +73,7 @@ package final class ClusterSession {
             let opened = ClusterSession(options, createsTopics: createsTopics, eventLoop, pool, .current())
             session = opened
             do throws(SystemError) {
-                try eventLoop.onSignal([SIGINT, SIGTERM]) { opened.interrupted(by: $0) }
+                try eventLoop.onSignal(interrupts) { opened.interrupted(by: $0) }
             } catch {
                 signalError = error
             }

@@ -124,7 +124,9 @@ package final class ProduceRun {
     }
 
     private func inputArrived(_ piece: Result<[UInt8], SystemError>) {
-        guard !hasInputEnded else { return }
+        // Ctrl-C also ends the program that writes the input. The loop may hand over that end before the signal, and half
+        // of the input would then be committed as if it were all.
+        guard !hasInputEnded, !session.isInterruptPending else { return }
         isReading = false
         switch piece {
         case .failure(let error):
