@@ -24,15 +24,8 @@ struct GroupListCommand: ParsableCommand {
     var state: GroupStates?
     @Option(valueName: "TYPE[,…]", help: "List only groups of these types: classic, consumer, share or streams.")
     var type: GroupTypes?
-    @Flag(name: .long(short: "l"), help: "Write the table also to a pipe or a file.")
-    var long = false
-    @Flag(help: "Write one JSON object per line.")
-    var json = false
+    @OptionGroup var format: ListOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
-
-    func validate() throws {
-        if long, json { throw ValidationError("--long and --json exclude each other") }
-    }
 
     func run() throws {
         try ClusterSession.run(connection) { session in
@@ -40,12 +33,16 @@ struct GroupListCommand: ParsableCommand {
                 let groups = all.items.filter(isWanted)
                 let status: ExitCode = all.problems.isEmpty ? .success : .failure
                 for problem in all.problems { session.report(problem, "; its groups are missing") }
-                guard json || long || session.terminal.isOutputInteractive else {
+                guard format.json || format.long || session.terminal.isOutputInteractive else {
                     session.write(groups.map { "\($0.name.printable)\n" }.joined())
                     return session.finish(status)
                 }
                 session.call({ session.admin.groups.summarize(groups, completion: $0) }) {
-                    session.write(json ? $0.items.jsonLines : groups.isEmpty ? "" : TextTable(groups: $0.items).fitted)
+                    if format.json {
+                        session.write($0.items.jsonLines)
+                    } else if !groups.isEmpty {
+                        session.write(TextTable(groups: $0.items).fitted)
+                    }
                     session.warn($0.problems)
                     session.finish(status)
                 }

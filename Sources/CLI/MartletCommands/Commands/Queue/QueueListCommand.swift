@@ -14,22 +14,15 @@ struct QueueListCommand: ParsableCommand {
             examples: [Example("all queues", "martlet queue list")], seeAlso: ["martlet queue describe"])
     }
 
-    @Flag(name: .long(short: "l"), help: "Write the table also to a pipe or a file.")
-    var long = false
-    @Flag(help: "Write one JSON object per line.")
-    var json = false
+    @OptionGroup var format: ListOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
-
-    func validate() throws {
-        if long, json { throw ValidationError("--long and --json exclude each other") }
-    }
 
     func run() throws {
         try ClusterSession.run(connection) { session in
             session.call({ session.admin.queues.list(completion: $0) }) { queues in
-                if json {
+                if format.json {
                     session.write(queues.items.jsonLines)
-                } else if long || session.terminal.isOutputInteractive {
+                } else if format.long || session.terminal.isOutputInteractive {
                     session.write(table(of: queues.items))
                 } else {
                     let names = Set(queues.items.flatMap(\.group.topics)).sorted()
