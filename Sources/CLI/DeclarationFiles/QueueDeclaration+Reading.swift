@@ -26,7 +26,8 @@ extension Declarations {
             guard resource.kind != .group else {
                 queues.append(
                     QueueDeclaration(
-                        line: fields.line, topic: queue.name, group: queue.group, presence: presence,
+                        line: fields.line, topic: queue.name, deadLetterTopic: deadLetterTopic, group: queue.group,
+                        presence: presence,
                         settings: resource.settings))
                 continue
             }

@@ -34,6 +34,8 @@ package struct ClusterState: Sendable {
         package var settings: [String: String] = [:]
         /// The topics in which it has a position.
         package var topics: Set<String> = []
+        /// For an absent queue: how a group that stays uses one of its topics, in words; nil if none does.
+        package var otherUse: String?
 
         package init() {}
     }

@@ -41,14 +41,18 @@ package struct QueueDeclaration: Equatable, Sendable {
     package let line: Int
     /// The topic of the jobs.
     package let topic: String
+    package let deadLetterTopic: String
     package let group: String
     package let presence: Presence
     /// Of the group, without units.
     package let settings: [String: String]
 
-    package init(line: Int, topic: String, group: String, presence: Presence, settings: [String: String]) {
+    package init(
+        line: Int, topic: String, deadLetterTopic: String, group: String, presence: Presence, settings: [String: String]
+    ) {
         self.line = line
         self.topic = topic
+        self.deadLetterTopic = deadLetterTopic
         self.group = group
         self.presence = presence
         self.settings = settings

@@ -98,6 +98,9 @@ def test_a_declared_queue_is_changed_and_deleted(broker):
 
     assert "no queue with the group" in apply(broker, declare("state: absent"), "--allow", "deletion", status=1).stderr
     absent = declare("group: workers, state: absent")
+    call(broker, "group", "reset-offsets", "audit", "--topic", "jobs", "--to-earliest", "--execute")
+    assert "group audit also reads topic jobs" in apply(broker, absent, "--allow", "deletion", status=1).stderr
+    call(broker, "group", "delete", "audit", "--yes")
     apply(broker, absent, "--allow", "deletion")
     check_nothing_is_left(broker)
     assert apply(broker, absent).stdout == UNCHANGED

@@ -30,7 +30,7 @@ package final class QueueDeletion {
     ///   NON_EMPTY_GROUP while workers run.
     package func run(completion: @escaping AdminCompletion<Void>) {
         let steps = [
-            findGroup, checkSettings, checkOtherQueues, checkOtherReaders, deleteGroup, deleteTopics, deleteSettings,
+            findGroup, checkSettings, checkOtherTopics, checkOtherGroups, deleteGroup, deleteTopics, deleteSettings,
         ]
         client.changeEach(steps, completion: completion) { step, next in step(next) }
     }
@@ -65,32 +65,18 @@ package final class QueueDeletion {
         client.admin.queues.deadLetterTopic(of: name, completion: named)
     }
 
-    private func checkOtherQueues(completion: @escaping AdminCompletion<Void>) {
-        for queue in queues {
-            if queue.groupName == group, let other = queue.group.topics.first(where: { $0 != name }) {
-                return completion(refusal("group \(group) also reads topic \(other)"))
-            }
-            if queue.groupName != group, queue.deadLetterTopic == deadLetterTopic {
-                return completion(refusal("group \(queue.groupName) also writes to topic \(deadLetterTopic)"))
-            }
-        }
-        completion(.success(()))
+    private func checkOtherTopics(completion: @escaping AdminCompletion<Void>) {
+        let topics = queues.first { $0.groupName == group }?.group.topics ?? []
+        guard let other = topics.first(where: { $0 != name }) else { return completion(.success(())) }
+        completion(refusal("group \(group) also reads topic \(other)"))
     }
 
-    private func checkOtherReaders(completion: @escaping AdminCompletion<Void>) {
-        let summarized = orFail(completion) { [self] (summaries: PartialList<GroupSummary>) in
-            if let problem = summaries.problems.first { return completion(.failure(problem)) }
-            for other in summaries.items {
-                guard let topic = other.topics.first(where: [name, deadLetterTopic].contains) else { continue }
-                return completion(refusal("group \(other.group.name) also reads topic \(topic)"))
-            }
-            completion(.success(()))
+    private func checkOtherGroups(completion: @escaping AdminCompletion<Void>) {
+        let found = orFail(completion) { [self] (use: String?) in
+            guard let use else { return completion(.success(())) }
+            completion(refusal(use))
         }
-        let listed = orFail(completion) { [self] (all: [ListedGroup]) in
-            let others = all.filter { $0.name != group && $0.name != redriveProgressGroup(of: group) }
-            client.admin.groups.summarize(others, completion: summarized)
-        }
-        client.admin.groups.list(completion: listed)
+        client.admin.queues.findUse(of: [name, deadLetterTopic], besides: [group], completion: found)
     }
 
     private func deleteGroup(completion: @escaping AdminCompletion<Void>) {
@@ -129,5 +115,45 @@ package final class QueueDeletion {
             client.admin.settings.alter(of: .group(group), removals, completion: removed)
         }
         client.admin.groups.shareSettings(of: group, completion: read)
+    }
+}
+
+extension QueueAdmin {
+    /// Looks for a group that reads one of the topics, or writes its dead letters there. It sees only the groups that the user
+    /// may describe, and fails if a broker does.
+    ///
+    /// - Parameters:
+    ///   - shareGroups: these and the progress of their redrives do not count.
+    ///   - completion: gets words such as `group audit also reads topic mails`, or nil if there is no such group.
+    package func findUse(
+        of topics: Set<String>, besides shareGroups: Set<String>, completion: @escaping AdminCompletion<String?>
+    ) {
+        let listed = orFail(completion) { (queues: PartialList<QueueSummary>) in
+            if let problem = queues.problems.first { return completion(.failure(problem)) }
+            for queue in queues.items where !shareGroups.contains(queue.groupName) {
+                guard let topic = queue.deadLetterTopic, topics.contains(topic) else { continue }
+                return completion(.success("group \(queue.groupName) also writes to topic \(topic)"))
+            }
+            let ownGroups = shareGroups.union(shareGroups.map(redriveProgressGroup))
+            findReader(of: topics, besides: ownGroups, completion: completion)
+        }
+        list(completion: listed)
+    }
+
+    private func findReader(
+        of topics: Set<String>, besides groups: Set<String>, completion: @escaping AdminCompletion<String?>
+    ) {
+        let summarized = orFail(completion) { (summaries: PartialList<GroupSummary>) in
+            if let problem = summaries.problems.first { return completion(.failure(problem)) }
+            for other in summaries.items {
+                guard let topic = other.topics.first(where: topics.contains) else { continue }
+                return completion(.success("group \(other.group.name) also reads topic \(topic)"))
+            }
+            completion(.success(nil))
+        }
+        let listed = orFail(completion) { (all: [ListedGroup]) in
+            client.admin.groups.summarize(all.filter { !groups.contains($0.name) }, completion: summarized)
+        }
+        client.admin.groups.list(completion: listed)
     }
 }
