@@ -9,7 +9,7 @@ from confluent_kafka.admin import AdminClient, NewPartitions
 
 from testkit import queues, transactions
 from testkit.cli import call, run
-from testkit.http_api import Api, column
+from testkit.http_api import Api, column, refusal
 from testkit.image_tools import link_tools
 from testkit.queues import acknowledge, numbers, offered, take
 from testkit.waiting import wait_until
@@ -106,6 +106,50 @@ def test_a_group_is_in_use_while_an_http_worker_holds_a_lock(broker, queue):
     acknowledge(broker, accept=jobs)
     for change in CHANGES:
         call(broker, "group", *change.split())
+
+
+def test_a_locked_key_outlasts_a_restart_and_the_deletion_of_its_job(broker, queue):
+    queue.set(queues.ORDERED, "share.record.lock.duration.ms=60000")
+    queue.add([0, 1], key="ann")
+    take(broker, 1)
+    broker.restart_after_kill()
+    assert all(is_in_use(broker, change) for change in CHANGES)
+    queue.call("topic", "trim", "jobs", "--before-offset", "1", "--yes")
+    add(broker, [2])
+    jobs = take(broker, 1)
+    assert numbers(jobs) == [2]
+    # The new leader has stored the state anew.
+    acknowledge(broker, accept=jobs)
+    assert all(is_in_use(broker, change) for change in CHANGES)
+
+
+def test_a_group_can_be_reset_when_its_stored_locks_have_ended(broker, queue):
+    queue.set(queues.ORDERED, "share.record.lock.duration.ms=1000")
+    queue.add([0], key="ann")
+    take(broker, 1)
+    broker.restart_after_kill()
+    wait_until(lambda: run(broker, "group", *CHANGES[0].split()).returncode == 0)
+
+
+@pytest.mark.nightly
+def test_a_late_acknowledgement_does_not_bring_a_deleted_position_back(broker, queue):
+    queue.add([0])
+    jobs = take(broker, 1)
+    acknowledge(broker, release=jobs)
+    call(broker, "group", *CHANGES[1].split())
+    assert refusal(acknowledge, broker, accept=jobs) == 409
+    assert queue.describe()["partitions"] == []
+    assert numbers(take(broker, 1)) == [0]
+
+
+def test_a_partly_deleted_backlog_of_a_key_is_reported(broker, queue):
+    queue.set(queues.ORDERED, "martlet.share.order.on.dead=block")
+    queue.add(range(5000), key="ann")
+    acknowledge(broker, reject=take(broker, 1))
+    wait_until(lambda: column(queues.state(queue)["blockedKeys"], "reason", "waiting") == [("dead", 4999)])
+    queue.call("topic", "trim", "jobs", "--before-offset", "2001", "--yes")
+    wait_until(lambda: queues.state(queue)["deleted"] == 2000)
+    assert queue.describe()["partitions"][0]["lag"] == 2999
 
 
 def test_a_group_is_in_use_while_an_http_worker_waits(broker):

@@ -1,5 +1,6 @@
 """Share groups where they meet other features. Jobs are numbers; tests that hold single jobs take them by HTTP."""
 
+import re
 import asyncio
 import json
 import signal
@@ -74,7 +75,10 @@ def test_accept_release_and_reject(queue, worker):
     queue.await_end()
     rejected, exhausted = letters = queue.letters()
     assert column(letters, "key", "value") == [(b"key", b"1"), (b"key", b"2")]
-    assert dict(rejected["headers"]) == {
+    headers = dict(rejected["headers"])
+    assert re.fullmatch(rb"[\w-]{22}/\d{13}", headers.pop("__martlet.dlq.copy.of"))
+    assert re.fullmatch(rb"\d{13}", headers.pop("__martlet.dlq.group.since"))
+    assert headers == {
         "own": b"header",
         "__dlq.errors.topic": b"jobs",
         "__dlq.errors.partition": b"0",

@@ -73,6 +73,42 @@ def test_a_key_returns_to_its_partition(broker, queue):
     assert numbers(sent_back(broker)) == list(range(6))
 
 
+def test_equal_jobs_of_a_topic_and_its_successor_are_both_sent(broker, queue):
+    timestamp = now_ms()
+    queue.add([7], timestamp=timestamp)
+    reject(queue, 1)
+    recreate(queue, "jobs")
+    queue.add([7], timestamp=timestamp)
+    reject(queue, 1)
+    assert send(broker) == 2
+
+
+def reset(queue, offset):
+    queue.call("group", "reset-offsets", "workers", "--topic", "jobs", "--to-offset", str(offset), "--execute")
+
+
+def test_a_job_that_was_accepted_after_a_reset_is_not_sent(broker, queue):
+    queue.add(range(3))
+    reject(queue, 3)
+    reset(queue, 1)
+    accepted, rejected = take(broker, 2)
+    acknowledge(broker, accept=[accepted], reject=[rejected])
+    queue.await_end()
+    assert send(broker) == 2
+    assert numbers(sent_back(broker)) == [0, 2]
+    reset(queue, 5)
+    assert send(broker) == 0
+
+
+def test_a_letter_stays_open_if_a_reset_is_taken_back(broker, queue):
+    queue.add([0])
+    reject(queue, 1)
+    reset(queue, 0)
+    assert send(broker) == 0
+    reset(queue, 1)
+    assert send(broker) == 1
+
+
 def test_a_cursor_keeps_the_conditions_and_the_dry_run(broker, queue):
     add_letters(queue, "a" * 1001 + "b")
     cursor = Api(broker).post(ROUTE, key="a", dryRun=True)["cursor"]

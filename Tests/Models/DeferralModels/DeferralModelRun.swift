@@ -293,8 +293,7 @@ package struct DeferralModelRun: ModelRun {
     private func checkKeyIsFree(for offset: Int64) throws {
         guard log[offset].isAlwaysOrdered, let key = log[offset].key else { return }
         for (locked, end) in locks where end > now && log[locked].key == key && log[locked].isAlwaysOrdered {
-            // A record that the log has lost cannot be delivered again, so its key does not wait for it.
-            if log.has(locked) { throw ModelFailure("deferral: \(offset) is delivered while \(locked) is locked") }
+            throw ModelFailure("deferral: \(offset) is delivered while \(locked) is locked")
         }
     }
 
@@ -309,15 +308,21 @@ package struct DeferralModelRun: ModelRun {
         guard let key = log[offset].key else { return [] }
         return (0..<offset).filter { earlier in
             guard log[earlier].key == key, !progress.finished.contains(earlier) else { return false }
-            return log.has(earlier) || records.ranges.contains { $0.offsets.contains(earlier) }
+            return exists(earlier)
         }
+    }
+
+    private var mayBeAtKeyLimit: Bool { !smallThresholds.isEmpty && keyCount > 5 }
+
+    /// Whether the job is in the log, or still in the group's ranges.
+    private func exists(_ offset: Int64) -> Bool {
+        log.has(offset) || records.ranges.contains { $0.offsets.contains(offset) }
     }
 
     /// Once all scans have ended, only its own time and its own key keep a job waiting, unless a limit is reached.
     private mutating func checkNothingIsHeldUp() throws {
         try scanToEnd()
         guard rules.deferral.needsScan, rules.maximumLocks > log.end else { return }
-        let mayBeAtKeyLimit = !smallThresholds.isEmpty && keyCount > 5
         for offset in (0..<(mayBeAtKeyLimit ? records.nextOffset : log.end)).filter(log.has) {
             guard !progress.finished.contains(offset), !progress.admitted.contains(offset) else { continue }
             let job = log[offset]
@@ -332,13 +337,19 @@ package struct DeferralModelRun: ModelRun {
 
     /// Compares the stored start offset and counts, from which all reports are made, with the jobs that are unfinished.
     private mutating func checkReports() throws {
-        // Removed records leave the counts only when a scan gets to them.
-        guard !deletesRecords, !compactsRecords else { return }
+        // A removed record of the `ScheduledKeys` leaves the counts when its key gets a queue again. After a compaction that
+        // is at the record's time, and after a deletion as soon as there is room.
+        if compactsRecords || deletesRecords && mayBeAtKeyLimit { return }
         records.refreshStartOffset()
         try scanToEnd()
         var value = SharePartitionValue()
         records.store(in: &value, now: now, wall: wall)
-        let unfinished = (0..<records.nextOffset).filter { !progress.finished.contains($0) }
+        let neverFinished = (0..<records.nextOffset).filter { !progress.finished.contains($0) }
+        let unfinished = neverFinished.filter(exists)
+        let deletedCount = neverFinished.count - unfinished.count
+        guard value.deletedCount == deletedCount else {
+            throw ModelFailure("deferral: \(deletedCount) jobs are deleted, and \(value.deletedCount) reported")
+        }
         guard value.startOffset == unfinished.first ?? records.nextOffset else {
             throw ModelFailure("deferral: the start offset is \(value.startOffset), and unfinished are \(unfinished)")
         }

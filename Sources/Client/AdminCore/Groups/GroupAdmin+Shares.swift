@@ -56,6 +56,10 @@ package struct ShareProgress: Equatable, Sendable {
         /// Why a group with an order or with delays cannot go on.
         package let deliveryProblem: String?
         package var deferral: Deferral?
+        /// The offset at which the group began, or to which it was last reset; -1 if the broker does not say.
+        package let originOffset: Int64
+        /// When that was, in milliseconds since 1970; -1 likewise.
+        package let originTimestamp: Int64
         /// Some of the records in `locks`. `GroupAdmin.report` adds them.
         package var jobs: [Job] = []
 
@@ -215,7 +219,8 @@ extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGro
                         locks: $0.holders.map(ShareProgress.Lock.init),
                         retrying: $0.retryCount, dying: $0.archivingCount, dead: $0.deadCount,
                         problem: $0.deadLetterProblem, rewound: $0.rewoundCount, deleted: $0.deletedCount,
-                        deliveryProblem: $0.deliveryProblem, deferral: $0.deferral.map(ShareProgress.Deferral.init))
+                        deliveryProblem: $0.deliveryProblem, deferral: $0.deferral.map(ShareProgress.Deferral.init),
+                        originOffset: $0.originOffset, originTimestamp: $0.originTimestamp)
                 }
                 found[TopicPartition(topic: topic.topicName, partition: row.partitionIndex)] = ShareProgress(
                     start: row.startOffset, lag: row.lag < 0 ? nil : row.lag, details: details)

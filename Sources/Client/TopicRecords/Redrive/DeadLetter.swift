@@ -18,8 +18,10 @@ struct DeadLetter {
         case duplicate
         /// The job was written back too often.
         case looping
-        /// In a group whose dead records block their keys, this one does not.
+        /// The job is not dead now: it does not block its key in a group whose dead records do, or a reset has brought it back.
         case resolved
+        /// A reset has brought the job back, and the group has finished it since. If it has died again, it has a newer letter.
+        case superseded
         /// The original is needed and is no longer in its topic, or the group does not read that topic.
         case gone
         case toWrite(ProducerRecord)
@@ -58,8 +60,8 @@ struct DeadLetter {
     private(set) var original = Original.unseen
     /// The values of the letter's own headers.
     private let facts: [DeadLetterHeader: String]
-    /// The fields of the header that Martlet gives each letter without a copy: the topic's id and, if the broker has read the
-    /// record, its timestamp and the CRC-32C of its key and of its value.
+    /// What Martlet's headers say of the original: the topic's id, the timestamp, and the CRC-32C of the key and of the value.
+    /// A letter with a copy has only the first two, and one whose record could not be read only the first.
     private let identity: [Substring]
 
     /// Returns nil unless the record is a dead letter of this group.
@@ -85,9 +87,9 @@ struct DeadLetter {
         attempts = facts[.deliveryCount].flatMap { Int($0) }
         source = TopicPartition(topic: topic, partition: sourcePartition)
         jobID = JobID(partition: source, offset: sourceOffset, checksum: Self.checksumOfJob(in: letter))
-        identity = facts[.topicID]?.split(separator: "/") ?? []
+        identity = (facts[.topicID] ?? facts[.copyOf])?.split(separator: "/") ?? []
         let hasContent = letter.key != nil || letter.value != nil || letter.headers.count > facts.count
-        hasCopy = identity.isEmpty && (hasContent || groupCopiesRecords)
+        hasCopy = facts[.topicID] == nil && (hasContent || facts[.copyOf] != nil || groupCopiesRecords)
         if hasCopy {
             job = DeadJob(letter, timestamp: nil)
             state = .undecided
@@ -99,7 +101,7 @@ struct DeadLetter {
         var parts = [letter.key, letter.value]
         for header in letter.headers {
             let name = DeadLetterHeader(key: header.key)
-            if name == nil || name == .topicID { parts += [header.key, header.value] }
+            if name == nil || name == .topicID || name == .copyOf { parts += [header.key, header.value] }
         }
         return parts.compactMap(\.self).reduce(0) { CRC32C.extending($0, with: $1) }
     }
@@ -108,6 +110,16 @@ struct DeadLetter {
     var name: String { "\(source)@\(sourceOffset)" }
 
     var reason: DeadLetterReason { DeadLetterReason(message: message) }
+
+    /// The id of the job's topic, if the letter has it.
+    var sourceTopicID: UUID? { identity.first.flatMap { UUID(String($0)) } }
+
+    /// The `originTimestamp` that the group had when the job died, if the letter has it.
+    var originTimestamp: Int64? { facts[.originTimestamp].flatMap { Int64($0) } }
+
+    var isSuperseded: Bool {
+        if case .superseded = state { true } else { false }
+    }
 
     var needsOriginal: Bool {
         if case .needsOriginal = state { true } else { false }
@@ -145,9 +157,12 @@ struct DeadLetter {
         let found: [Substring] = [
             "\(topicID)", "\(record.timestamp)", "\(checksum(record.key))", "\(checksum(record.value))",
         ]
+        // A copy need not have the topic's id, since a mirror's topic has the same records under another one.
+        let fitsApartFromTopic = found.dropFirst().starts(with: identity.dropFirst())
         let isSame =
             if let copy = job {
-                copy.key == record.key.map(Array.init) && copy.value == record.value.map(Array.init)
+                fitsApartFromTopic && copy.key == record.key.map(Array.init)
+                    && copy.value == record.value.map(Array.init)
             } else if identity.isEmpty {
                 record.timestamp <= timestamp
             } else {

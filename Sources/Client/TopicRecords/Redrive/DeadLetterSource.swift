@@ -57,7 +57,7 @@ struct DeadLetterSource {
                 let group = RedrivenGroup(
                     name: name, deadLetterTopic: topic, copiesRecords: copiesRecords, fixedDelayMs: fixedDelayMs,
                     allowsDelayHeaders: longestDelayMs > 0, topics: Set(shares.keys.map(\.topic)),
-                    blockingOffsets: blocksKeys ? shares.mapValues(\.blockingOffsets) : nil)
+                    blockingOffsets: blocksKeys ? shares.mapValues(\.blockingOffsets) : nil, positions: shares)
                 completion(.success(group))
             }
             client.admin.groups.progress(ofShareGroup: name, completion: described)

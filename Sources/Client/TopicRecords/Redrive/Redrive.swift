@@ -20,7 +20,7 @@ package final class Redrive {
         package var written = 0
         /// They were sent back too often.
         package var looping = 0
-        /// They do not block their keys, in a group whose dead records do.
+        /// A reset has brought them back, or they do not block their keys in a group whose dead records do.
         package var resolved = 0
         /// The filter could not judge their jobs. The position is in the dead-letter topic.
         package var unjudged = UnjudgedRecords()
@@ -202,7 +202,7 @@ extension Redrive.Tally {
         case .unjudged(let reason):
             unjudged.add(UnjudgedRecords.Record(partition: letter.partition, offset: letter.offset, reason: reason))
         case .looping: looping += 1
-        case .resolved: resolved += 1
+        case .resolved, .superseded: resolved += 1
         case .gone: gone.append(letter.name)
         // The protocol calls this error retriable, but damage without another replica lasts.
         case .failed(let error) where error.code == .broker(.corruptMessage) && !error.isInDoubt:

@@ -56,7 +56,14 @@ struct RedrivenGroup {
     let topics: Set<String>
     /// The offsets of the dead records that block their keys; nil for a group that lets such keys go on.
     let blockingOffsets: [TopicPartition: Set<Int64>]?
+    let positions: [TopicPartition: ShareProgress]
 
     var blocksKeys: Bool { blockingOffsets != nil }
     var progressGroup: String { redriveProgressGroup(of: name) }
+
+    /// Whether the group was reset to the job's offset, or to an earlier one, after the job had died.
+    func wasResetToJob(of letter: DeadLetter) -> Bool {
+        guard let details = positions[letter.source]?.details, let then = letter.originTimestamp else { return false }
+        return then < details.originTimestamp && details.originOffset <= letter.sourceOffset
+    }
 }

@@ -116,7 +116,8 @@ final class RedriveStep {
         guard options.selects(letter) else { return true }
         if isJudgedByCopy(letter) { letter.state = conditions.judge(letter) }
         if case .mismatched = letter.state { return true }
-        if letter.isUndecided, prefersInPlace || conditions.needOriginal { letter.state = .needsOriginal }
+        let needsOriginal = prefersInPlace || conditions.needOriginal || group.wasResetToJob(of: letter)
+        if letter.isUndecided, needsOriginal { letter.state = .needsOriginal }
         bytes += letter.hasCopy ? record.size + 100 * record.headers.count : Self.assumedOriginalBytes
         letters.append(letter)
         return true
@@ -166,10 +167,25 @@ final class RedriveStep {
     private func planAll(in cluster: ClusterMetadata) {
         var plannedJobs: Set<JobID> = []
         for (index, letter) in letters.enumerated() where letter.isUndecided {
+            if let state = stateAfterReset(of: letter, in: cluster) {
+                letters[index].state = state
+                continue
+            }
             let isDuplicate = plannedJobs.contains(letter.jobID) || sentJobs.contains(letter.jobID)
             letters[index].state = isDuplicate ? .duplicate : plan(for: letter, in: cluster)
             plannedJobs.insert(letter.jobID)
         }
+    }
+
+    /// Returns nil unless a reset has brought the letter's job back to the group, which needs the original in its log.
+    ///
+    /// The letter stays open until the group has passed the job, since another reset or retention may take the job away again.
+    private func stateAfterReset(of letter: DeadLetter, in cluster: ClusterMetadata) -> DeadLetter.State? {
+        guard !options.includesSent, group.wasResetToJob(of: letter), letter.original == .found,
+            letter.sourceTopicID == cluster.topics[letter.source.topic]?.id,
+            let position = group.positions[letter.source]
+        else { return nil }
+        return letter.sourceOffset < position.start ? .superseded : .resolved
     }
 
     private func plan(for letter: DeadLetter, in cluster: ClusterMetadata) -> DeadLetter.State {
@@ -193,7 +209,8 @@ final class RedriveStep {
     /// Returns the offsets of the partition's letters that are finished once these jobs are sent.
     private func finishedLetters(in partition: TopicPartition, afterSending jobs: Set<JobID>) -> Set<Int64> {
         let finished = openLetters[partition, default: []].filter { jobs.contains($0.job) || sentJobs.contains($0.job) }
-        return Set(finished.map(\.offset))
+        let superseded = letters.filter { $0.isSuperseded && $0.partition == partition }
+        return Set(finished.map(\.offset) + superseded.map(\.offset))
     }
 
     /// The letters that the step is going to finish, if nothing fails.
@@ -207,7 +224,8 @@ final class RedriveStep {
         let planned = plannedLetters
         let plannedJobs = Set(planned.map(\.jobID))
         var reservations: [TopicPartition: GroupOffset] = [:]
-        for partition in Set(planned.map(\.partition)) {
+        let finishing = planned + letters.filter(\.isSuperseded)
+        for partition in Set(finishing.map(\.partition)) {
             let finished = finishedLetters(in: partition, afterSending: plannedJobs)
             guard let reservation = progress[partition]?.committed(beforeSending: finished) else {
                 let message =

@@ -45,23 +45,28 @@ public struct DeadLetters: Sendable {
     private static let largestCopy = 32 << 20
     /// An upper bound for the bytes that a batch of one letter has beside the copy and the names of the group and the
     /// topic.
-    private static let overhead = 400 + FailureReason.maximumBytes
+    private static let overhead = 520 + FailureReason.maximumBytes
 
     private let group: Name
     private let source: TopicPartition
     private let topicID: UUID
+    private let originTimestamp: Int64?
     private let letters: [(offset: Int64, range: InFlightRange)]
 
     /// Chooses the first records that wait for their dead letters. Returns nil if none does.
     ///
-    /// - Parameter isIncluded: whether the records that have died for a reason may get their letters now.
+    /// - Parameters:
+    ///   - originTimestamp: for the header of that name. With nil the letters have neither it nor `copyOf`, which an
+    ///     earlier build would take for headers of the job.
+    ///   - isIncluded: whether the records that have died for a reason may get their letters now.
     public init?(
-        _ records: InFlightRecords, group: Name, source: TopicPartition, topicID: UUID,
+        _ records: InFlightRecords, group: Name, source: TopicPartition, topicID: UUID, originTimestamp: Int64?,
         where isIncluded: (DeadReason) -> Bool = { _ in true }
     ) {
         self.group = group
         self.source = source
         self.topicID = topicID
+        self.originTimestamp = originTimestamp
         var letters: [(Int64, InFlightRange)] = []
         for range in records.ranges {
             guard case .archiving(let reason) = range.state, isIncluded(reason) else { continue }
@@ -103,12 +108,14 @@ public struct DeadLetters: Sendable {
 
     private func headers(of offset: Int64, in range: InFlightRange) -> [RecordHeader] {
         guard case .archiving(let reason) = range.state else { preconditionFailure("only dead records get letters") }
-        return [
+        var headers = [
             RecordHeader(.topic, source.topic), RecordHeader(.partition, source.partition),
             RecordHeader(.offset, offset), RecordHeader(.group, group),
             RecordHeader(.deliveryCount, range.deliveries),
             RecordHeader(.message, range.failureReason ?? reason.message),
         ]
+        if let originTimestamp { headers.append(RecordHeader(.originTimestamp, originTimestamp)) }
+        return headers
     }
 
     /// Returns the contents of the letters by offset, and the offset up to which it has looked.
@@ -133,23 +140,25 @@ public struct DeadLetters: Sendable {
                 guard deadOffsets.contains(offset) else { continue }
                 if copiedBytes > limits.batch { return (contents, offset) }
                 let size = (record.key?.count ?? 0) + (record.value?.count ?? 0) + record.headers.byteCount
+                let timestamp = batch.header.timestamp(of: record)
                 if size <= largestRecord {
-                    contents[offset] = copy(of: record)
+                    contents[offset] = copy(of: record, timestamp: timestamp)
                     copiedBytes += size
                 } else {
-                    contents[offset] = reference(to: record, timestamp: batch.header.timestamp(of: record))
+                    contents[offset] = reference(to: record, timestamp: timestamp)
                 }
             }
         }
         return (contents, end)
     }
 
-    private func copy(of record: RecordView) -> Content {
+    private func copy(of record: RecordView, timestamp: Int64) -> Content {
         // The headers of an earlier dead letter would be mistaken for this one's.
         let ownHeaders = record.headers.filter { DeadLetterHeader(key: $0.key) == nil }
-        let headers = ownHeaders.map {
+        var headers = ownHeaders.map {
             RecordHeader(key: Array($0.key), value: $0.value.map(Array.init))
         }
+        if originTimestamp != nil { headers.append(RecordHeader(.copyOf, "\(topicID)/\(timestamp)")) }
         return Content(key: record.key.map(Array.init), value: record.value.map(Array.init), headers: headers)
     }
 

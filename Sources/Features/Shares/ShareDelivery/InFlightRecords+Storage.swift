@@ -38,10 +38,19 @@ extension InFlightRecords {
                 ranges.append(try InFlightRange(from: &cursor, within: limits, now: now, elapsed: elapsed))
             }
         }
+        markLockedKeys(remainingMs: max(value.keyLockMs, 0) - elapsed, now: now)
         for failure in value.failures where failure.firstOffset < nextOffset {
             let found = indices(of: failure.firstOffset..<failure.firstOffset + 1)
             guard let index = found.first, ranges[index].isArchiving else { continue }
             ranges[index].failureReason = FailureReason.shortened(failure.reason)
+        }
+    }
+
+    /// Only the end of the last lock is stored. So a key's backoff that ends before it counts as a lock too.
+    private mutating func markLockedKeys(remainingMs: Int64, now: MonotonicTime) {
+        for index in ranges.indices where keys.isCurrent(ranges[index].offsets.lowerBound) {
+            let pauseMs = ranges[index].pauseMs(at: now)
+            ranges[index].isPausedByLock = 0 < pauseMs && pauseMs <= remainingMs
         }
     }
 
@@ -58,10 +67,12 @@ extension InFlightRecords {
         let longestPauseMs = deferralRules.storesLongPauses ? Int64.max : Int64(Int32.max)
         var previousEnd: Int64 = 0
         value.failures = []
+        value.keyLockMs = 0
         for range in storedRanges(now: now) {
             if range.isArchiving, PlantedBug.archivingRecordsNotStored.isOn { continue }
             range.write(to: &writer, after: previousEnd, now: now, longestPauseMs: longestPauseMs)
             previousEnd = range.offsets.upperBound
+            if range.isPausedByLock { value.keyLockMs = max(value.keyLockMs, range.pauseMs(at: now)) }
             if let reason = range.failureReason, value.failures.count < Self.maximumStoredFailures {
                 let failure = SharePartitionValue.ShareFailure(firstOffset: range.offsets.lowerBound, reason: reason)
                 value.failures.append(failure)
@@ -101,7 +112,7 @@ extension InFlightRecords {
                 stored.append(
                     InFlightRange(
                         offsets: part.offsets, deliveries: range.endedDeliveries, state: state,
-                        firstPortion: range.firstPortion))
+                        firstPortion: range.firstPortion, isPausedByLock: part.locksKeys))
             }
         }
         return stored
@@ -133,12 +144,18 @@ extension InFlightRange {
         }
     }
 
+    /// The rest of the records' pause; 0 if they have none.
+    fileprivate func pauseMs(at now: MonotonicTime) -> Int64 {
+        guard case .available(let end) = state else { return 0 }
+        return max((end - now).millisecondsRoundedUp, 0)
+    }
+
     fileprivate func write(
         to writer: inout ByteWriter, after previousEnd: Int64, now: MonotonicTime, longestPauseMs: Int64
     ) {
         let stateCode: Int64 =
             switch state {
-            case .available(let from): min(max((from - now).millisecondsRoundedUp, 0), longestPauseMs)
+            case .available: min(pauseMs(at: now), longestPauseMs)
             case .acquired: preconditionFailure("a lock is stored as a pause")
             case .archiving(let reason): reason.rawValue
             case .blocking: Self.blockingCode

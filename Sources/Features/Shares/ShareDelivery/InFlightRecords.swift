@@ -24,6 +24,8 @@ public struct InFlightRange: Equatable, Sendable {
     var firstPortion: Int64
     /// Why a worker has given the records up, while they wait for their dead letters.
     var failureReason: String?
+    /// Whether the records' pause stands for a lock of their keys, which an earlier leader has given to a worker.
+    var isPausedByLock = false
 
     /// The member that has the lock, if the records are acquired.
     public var holder: Name? {
@@ -78,10 +80,6 @@ public struct InFlightRecords {
     var unreached: LogScan?
     /// nil until the first `adopt`.
     var adoptedRules: DeferralRules?
-    /// As of the last `skipDeleted`.
-    private(set) var knownLogStartOffset: Int64 = 0
-    /// As of the last `noteCompaction`.
-    var knownCleanedOffset: Int64 = 0
 
     public init(startingAt offset: Int64) {
         nextOffset = offset
@@ -138,7 +136,7 @@ public struct InFlightRecords {
         for range in ranges {
             switch range.state {
             case .acquired(_, let end): next = min(next ?? end, end)
-            case .available(let end) where end > now: next = min(next ?? end, end)
+            case .available(let end) where end > now || range.isPausedByLock: next = min(next ?? end, end)
             case .available, .archiving, .blocking: break
             }
         }
@@ -250,6 +248,7 @@ public struct InFlightRecords {
     /// Releases the records whose locks have expired, and returns how many these are.
     @discardableResult
     public mutating func expireLocks(now: MonotonicTime, rules: ShareRules) -> Int64 {
+        for index in ranges.indices where ranges[index].isAvailable(at: now) { ranges[index].isPausedByLock = false }
         var expired: Int64 = 0
         for range in ranges {
             guard case .acquired(_, let lockEnd) = range.state, lockEnd <= now else { continue }
@@ -320,7 +319,7 @@ public struct InFlightRecords {
     public mutating func skip(_ offsets: Range<Int64>) {
         guard !offsets.isEmpty else { return }
         precondition(offsets.lowerBound <= nextOffset, "no record is passed over unseen")
-        update(offsets) { $0.isWaitingForDelivery ? nil : $0.state }
+        update(offsets) { $0.isWaitingForDelivery && !$0.isPausedByLock ? nil : $0.state }
         if offsets.upperBound > nextOffset {
             nextOffset = offsets.upperBound
             revision += 1
@@ -329,8 +328,7 @@ public struct InFlightRecords {
 
     /// Skips the offsets that were deleted from the log. Deferred ones among them are counted after the next scans.
     public mutating func skipDeleted(below logStartOffset: Int64) {
-        if logStartOffset > knownLogStartOffset {
-            knownLogStartOffset = logStartOffset
+        if logStartOffset > keys.logStartOffset {
             keys.logStartMoved(to: logStartOffset)
             schedule.recount(below: logStartOffset)
         }
@@ -360,8 +358,9 @@ public struct InFlightRecords {
     /// Only a finished record joins its key and needs room. A dead one that blocks its key has the turn already. If it were
     /// refused too, a partition whose keys are all blocked could never go on.
     private func checkRoomForRedeliveries(of recordKeys: [Int64: KeyHash]) throws(ShareError) {
+        guard !recordKeys.isEmpty, keys.ordersRedeliveries else { return }
         let finished = recordKeys.filter { offset, _ in indices(of: offset..<offset + 1).isEmpty }
-        guard keys.ordersRedeliveries, !finished.isEmpty else { return }
+        guard !finished.isEmpty else { return }
         guard keys.redeliveryCount < Self.maximumRanges, finished.values.allSatisfy(keys.hasRoom) else {
             throw ShareError(.throttlingQuotaExceeded, message: "Too many keys of the partition wait for workers.")
         }
@@ -435,6 +434,7 @@ public struct InFlightRecords {
             if let state {
                 part.state = state
                 part.failureReason = nil
+                part.isPausedByLock = false
                 part.deliveries = Int16(clamping: Int(part.deliveries) + change)
                 if part.isAcquired, part.isUndelivered { part.firstPortion = part.offsets.length }
                 replacement.append(part)

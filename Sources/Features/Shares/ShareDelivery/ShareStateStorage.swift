@@ -49,7 +49,7 @@ public struct ShareStateStorage<Waiter> {
         /// The log is searched for the offset at which the group begins if it has no state.
         case findingStartOffset
         /// The claim is sent, and has no response yet.
-        case claiming
+        case claiming(creating: ShareClaimCreation)
         /// An attempt has failed, and a timer runs. With `retries`, and while the partition has members, the timer
         /// starts the next attempt. Otherwise the next request does.
         case claimBackoff(retries: Bool)
@@ -76,7 +76,7 @@ public struct ShareStateStorage<Waiter> {
         /// Apply `share.auto.offset.reset` to the log; then `startOffsetFound` or `startOffsetSearchFailed`.
         case findStartOffset
         /// Send a claim to the coordinator; then `claimEnded`.
-        case sendClaim(startOffset: Int64, createsGroup: Bool)
+        case sendClaim(startOffset: Int64, creating: ShareClaimCreation)
         /// Start a timer; then `claimBackoffEnded`.
         case startClaimBackoff(milliseconds: Int64)
         /// Wake all waiting fetches, so that they see `isGroupOfOtherKind`.
@@ -123,8 +123,8 @@ public struct ShareStateStorage<Waiter> {
     /// When the last write was sent.
     public private(set) var lastWriteTime = MonotonicTime.zero
 
-    /// Whether the present attempt to claim creates the group if there is none.
-    private var createsGroup = false
+    /// The most that any request has allowed the claim to create, since the state was last `unclaimed`.
+    private var creation = ShareClaimCreation.nothing
     /// Chosen only once: a second look at the log's end would skip what was produced while the coordinator was away.
     private var startOffset: Int64?
     /// The claimed state without its ranges, which encode the records' states. Each write repeats its token.
@@ -144,6 +144,9 @@ public struct ShareStateStorage<Waiter> {
 
     public init() {}
 
+    /// Where and when the group began in the partition, or was last reset; nil until the state is claimed.
+    public var origin: SharePartitionValue.ShareOrigin? { claimedValue.origin }
+
     /// Whether closing would interrupt no claim and lose no change.
     public var isIdle: Bool {
         switch state {
@@ -155,10 +158,13 @@ public struct ShareStateStorage<Waiter> {
 
     // MARK: Claiming
 
-    /// Begins to claim the state, if it is `unclaimed`.
-    public mutating func claim(createsGroup: Bool) -> [Effect] {
-        guard state == .unclaimed else { return [] }
-        self.createsGroup = createsGroup
+    /// Begins to claim the state, if it is `unclaimed`. Otherwise `allowed` counts for the next attempt.
+    public mutating func claim(creating allowed: ShareClaimCreation) -> [Effect] {
+        guard state == .unclaimed else {
+            creation = max(creation, allowed)
+            return []
+        }
+        creation = allowed
         if let startOffset { return startOffsetFound(startOffset) }
         state = .findingStartOffset
         return [.findStartOffset]
@@ -169,8 +175,8 @@ public struct ShareStateStorage<Waiter> {
     public mutating func startOffsetFound(_ offset: Int64) -> [Effect] {
         guard state != .closed else { return [] }
         startOffset = offset
-        state = .claiming
-        return [.sendClaim(startOffset: offset, createsGroup: createsGroup)]
+        state = .claiming(creating: creation)
+        return [.sendClaim(startOffset: offset, creating: creation)]
     }
 
     public mutating func startOffsetSearchFailed() -> [Effect] {
@@ -182,14 +188,15 @@ public struct ShareStateStorage<Waiter> {
     public mutating func claimEnded(
         with value: SharePartitionValue?, error: ErrorCode, log: some LeaderLog, now: MonotonicTime, wall: WallTime
     ) -> [Effect] {
-        guard state == .claiming else { return [] }
-        isGroupOfOtherKind = createsGroup && error == .groupIdNotFound
+        guard case .claiming(let attempted) = state else { return [] }
+        isGroupOfOtherKind = attempted == .group && error == .groupIdNotFound
         guard let value, var records = try? InFlightRecords(value, now: now, wall: wall) else {
             return claimFailed(error)
         }
         state = .claimed
         claimedValue = value
         claimedValue.ranges = []
+        claimedValue.origin = value.origin(ifLoadedAt: wall)
         sentSequence = value.sequence
 
         var effects: [Effect] = []
@@ -208,7 +215,7 @@ public struct ShareStateStorage<Waiter> {
         guard case .claimBackoff(let retries) = state else { return [] }
         state = .unclaimed
         guard retries, hasMembers else { return [] }
-        return claim(createsGroup: createsGroup)
+        return claim(creating: creation)
     }
 
     private mutating func claimFailed(_ error: ErrorCode) -> [Effect] {
@@ -368,5 +375,12 @@ public struct ShareStateStorage<Waiter> {
         for wait in waits where isDue(wait) { due.append(wait.waiter) }
         waits.removeAll(where: isDue)
         return due
+    }
+}
+
+extension SharePartitionValue {
+    /// Returns the stored origin. A new or reset position has none, and gets this one from the first leader that loads it.
+    public func origin(ifLoadedAt wall: WallTime) -> ShareOrigin {
+        origin ?? ShareOrigin(offset: nextOffset, timestamp: wall.timestamp)
     }
 }

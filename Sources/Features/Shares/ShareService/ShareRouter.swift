@@ -74,13 +74,32 @@ final class ShareRouter {
     ) {
         let operation = ShareStateRequest.Operation(
             kind: kind.rawValue, groupId: group.text, topicId: key.topicID, partition: key.partition, payload: payload)
+        send(operation, kind: kind, completion: completion)
+    }
+
+    /// Makes one attempt to claim a state. See `ShareStateCommand.claim`.
+    func claim(
+        _ key: TopicIDPartition, of group: Name, proposing state: SharePartitionValue,
+        creating creation: ShareClaimCreation, completion: @escaping (ShareStateResult) -> Void
+    ) {
+        let kind: ShareStateOperationKind = creation == .group ? .createAndClaim : .claim
+        let operation = ShareStateRequest.Operation(
+            kind: kind.rawValue, groupId: group.text, topicId: key.topicID, partition: key.partition,
+            payload: state.payload, requiresPosition: creation == .nothing)
+        send(operation, kind: kind, completion: completion)
+    }
+
+    private func send(
+        _ operation: ShareStateRequest.Operation, kind: ShareStateOperationKind,
+        completion: @escaping (ShareStateResult) -> Void
+    ) {
         guard let broker = route(of: operation, kind: kind)?.leader, broker != topics.nodeID else {
             serve(operation, completion: completion)
             return
         }
         let links = kind.isForCoordinator ? coordinatorLinks : leaderLinks
         let unreachable: ErrorCode = kind.isForCoordinator ? .coordinatorNotAvailable : .leaderNotAvailable
-        let kibibytes = payload.count / 1_024
+        let kibibytes = operation.payload.count / 1_024
         links.send(operation, weight: 1 + kibibytes, to: broker) { result in
             completion(result ?? ShareStateResult(errorCode: unreachable))
         }
@@ -141,8 +160,10 @@ extension ShareGroupService {
         let command: ShareStateCommand
         if kind == .write {
             command = .write(partition, state)
+        } else if kind == .createAndClaim {
+            command = .claim(partition, state, creating: .group)
         } else {
-            command = .claim(partition, state, createsGroup: kind == .createAndClaim)
+            command = .claim(partition, state, creating: operation.requiresPosition ? .nothing : .position)
         }
         callCoordinator(of: operation.groupId, with: command) { outcome in
             switch outcome {

@@ -150,14 +150,15 @@ struct GroupRedriveCommand: ParsableCommand {
         }
         if total.resolved > 0 {
             text +=
-                "left out, because they no longer block their keys (see --again): \(counted(total.resolved, "record"))\n"
+                "left out, because they no longer block their keys or came back by a reset (see --again): "
+            text += "\(counted(total.resolved, "record"))\n"
         }
         let verb = execute ? "sent" : "would send"
         let manner =
             switch (redrive.prefersInPlace, total.written) {
             case (false, _): ""
             case (true, 0): ", in place"
-            case (true, let written): ", in place except for \(written) whose originals are gone"
+            case (true, let written): ", in place except for \(counted(written, "record")) without an original"
             }
         text += "\(verb) \(counted(total.sent, "record")) back from \(redrive.rest.topic)\(manner)\n"
         session.write(

@@ -1,5 +1,6 @@
 import MartletBugInjection
 import MartletBytes
+import MartletClocks
 import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -9,7 +10,7 @@ import MartletMetadata
 public enum ShareStateCommand: Sendable {
     /// A partition's leader becomes the only writer of its state, which it gets. The value is the first state, if there
     /// is none.
-    case claim(TopicIDPartition, SharePartitionValue, createsGroup: Bool)
+    case claim(TopicIDPartition, SharePartitionValue, creating: ShareClaimCreation)
     /// Fails with FENCED_STATE_EPOCH unless the value has the newest claim.
     case write(TopicIDPartition, SharePartitionValue)
     /// Gets all states, with those that added partitions will begin with.
@@ -58,9 +59,10 @@ struct ShareStateManager {
     > {
         Result { () throws(MemberRefusal) in
             switch command {
-            case .claim(let partition, let proposed, let createsGroup):
-                if createsGroup { createGroupIfMissing(&effects) }
-                try checkGroup(mustBeEmpty: false)
+            case .claim(let partition, let proposed, let creation):
+                if creation == .group { createGroupIfMissing(&effects) }
+                try checkGroup()
+                if creation == .nothing { try checkHasPosition(in: partition) }
                 let claimed = try claim(partition, proposed: proposed, effects: &effects)
                 return [partition: claimed]
             case .write(let partition, let value):
@@ -71,16 +73,16 @@ struct ShareStateManager {
             case .alter(let resets):
                 if resets.isEmpty, store.groups[group] == nil { return [:] }
                 createGroupIfMissing(&effects)
-                try checkGroup(mustBeEmpty: true)
+                try checkIsUnused(at: effects.now.wall)
                 return alter(resets, effects: &effects)
             case .start(let resets):
                 if resets.isEmpty { return [:] }
                 createGroupIfMissing(&effects)
-                try checkGroup(mustBeEmpty: false)
+                try checkGroup()
                 let started = statesWithAddedPartitions
                 return alter(resets.filter { started[$0.partition] == nil }, effects: &effects)
             case .delete(let topics):
-                try checkGroup(mustBeEmpty: true)
+                try checkIsUnused(at: effects.now.wall)
                 return delete(topics, effects: &effects)
             }
         }
@@ -91,10 +93,39 @@ struct ShareStateManager {
         store.write(.kind(group, ModernGroup(.share).kindValue), effects: &effects)
     }
 
-    private func checkGroup(mustBeEmpty: Bool) throws(MemberRefusal) {
+    private func checkGroup() throws(MemberRefusal) {
         guard !group.isEmpty else { throw MemberRefusal(code: .invalidGroupId, message: "The group id is empty.") }
-        guard let found = store.groups[group], found.kind == .share else { throw store.absence(of: group, as: .share) }
-        if mustBeEmpty, !found.isEmpty { throw MemberRefusal(code: .nonEmptyGroup, message: "The group is not empty.") }
+        guard store.groups[group]?.kind == .share else { throw store.absence(of: group, as: .share) }
+    }
+
+    private func checkIsUnused(at now: WallTime) throws(MemberRefusal) {
+        try checkGroup()
+        guard store.groups[group]?.isEmpty == true else {
+            throw MemberRefusal(code: .nonEmptyGroup, message: "The group is not empty.")
+        }
+        guard !hasLockedKeys(at: now) else {
+            throw MemberRefusal(code: .nonEmptyGroup, message: "A worker may still hold a key, until its lock ends.")
+        }
+    }
+
+    /// Whether a worker of an ordered group may still have a job. Its states must not be replaced or deleted then:
+    ///
+    /// 1. A worker takes a key's job. The broker restarts, and forgets the worker.
+    /// 2. A reset replaces the state, which alone had the lock.
+    /// 3. A second worker gets a job of that key at once.
+    ///
+    /// A time of writing that lies far ahead is from a wrong clock, and must not keep the group in use until then.
+    func hasLockedKeys(at now: WallTime) -> Bool {
+        states.values.contains { state in
+            let aheadMs = WallTime(timestamp: state.writeTimestamp).ageMs(of: now.timestamp)
+            return now.ageMs(of: state.writeTimestamp) < state.keyLockMs && aheadMs < state.keyLockMs
+        }
+    }
+
+    private func checkHasPosition(in partition: TopicIDPartition) throws(MemberRefusal) {
+        guard states[partition] != nil || partition.partition >= originalPartitionCount(of: partition.topicID) else {
+            throw MemberRefusal(code: .unknownTopicOrPartition, message: "The group has no position there.")
+        }
     }
 
     /// Gives the state a new fencing token, and returns it.

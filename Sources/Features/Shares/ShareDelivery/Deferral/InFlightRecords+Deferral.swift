@@ -41,6 +41,8 @@ extension InFlightRecords {
             return isNeeded ? nextOffset : nil
         case .waitingRecords:
             return keys.nextScanOffset(in: readable)
+        case .recount:
+            return keys.nextRecountOffset(in: readable)
         case .scheduledRecords:
             return schedule.nextScanOffset(in: readable, wall: wall)
         case .firstScheduledRecord:
@@ -55,8 +57,7 @@ extension InFlightRecords {
 
     /// Has deferred records looked for again, if compaction has gone further. A removed one would hold up its key until its time.
     public mutating func noteCompaction(below cleanedOffset: Int64) {
-        guard cleanedOffset != knownCleanedOffset else { return }
-        knownCleanedOffset = cleanedOffset
+        guard cleanedOffset != keys.cleanedOffset else { return }
         keys.logCompacted(below: cleanedOffset)
         schedule.recount(below: cleanedOffset)
     }
@@ -65,7 +66,7 @@ extension InFlightRecords {
     public mutating func apply(_ scan: LogScan, for purpose: LogScan.Purpose) {
         // A scheduled record that was deleted during the scan would hold up its key until its time.
         var scan = scan
-        scan.records = scan.records.drop { $0.offset < knownLogStartOffset }
+        scan.records = scan.records.drop { $0.offset < keys.logStartOffset }
         var missing: Int64 = 0
         switch purpose {
         case .newRecords:
@@ -73,6 +74,9 @@ extension InFlightRecords {
             if deferralRules.needsScan { unreached = scan }
         case .waitingRecords:
             missing = keys.apply(scan)
+        case .recount:
+            missing = keys.recount(by: scan)
+            if !keys.isRecounting { revision += 1 }
         case .scheduledRecords:
             missing = schedule.apply(scan)
         case .firstScheduledRecord:

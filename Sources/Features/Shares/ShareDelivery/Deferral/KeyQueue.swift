@@ -18,12 +18,20 @@ struct KeyQueue: Equatable, Sendable {
         }
     }
 
+    /// How far the waiting records have been counted again.
+    struct Recount: Equatable, Sendable {
+        var nextOffset: Int64
+        /// How many wait below `nextOffset`.
+        var count: Int64 = 0
+    }
+
     /// The offset of the record whose turn it is. `InFlightRecords.ranges` has its state.
     var current: Int64?
     /// The time of the first waiting record, while nothing else keeps that from its turn.
     var dueTime: WallTime?
-    /// How many records wait. It serves only reports, since the log may have lost some.
+    /// How many records wait. It serves only reports, and may be wrong while there is a `recount`.
     private(set) var waitingCount: Int64 = 0
+    private(set) var recount: Recount?
     /// The first waiting records.
     private(set) var cached: ArraySlice<Entry> = []
     /// The offsets among which the other waiting records are; nil if there are no others.
@@ -69,7 +77,8 @@ struct KeyQueue: Equatable, Sendable {
 
     /// Removes the first waiting record, which has to be in memory.
     mutating func removeFirst() {
-        cached.removeFirst()
+        let removed = cached.removeFirst()
+        if let countedEnd = recount?.nextOffset, removed.offset < countedEnd { recount?.count -= 1 }
         if cached.isEmpty { cached = [] }
         waitingCount = max(waitingCount - 1, 0)
         dueTime = nil
@@ -91,6 +100,7 @@ struct KeyQueue: Equatable, Sendable {
         // How many are left is not known. With too high a count a scan would report the rest as deleted.
         waitingCount = uncached == nil ? 0 : 1
         dueTime = nil
+        beginRecount()
     }
 
     // MARK: Scanning
@@ -119,8 +129,40 @@ struct KeyQueue: Equatable, Sendable {
             return 0
         }
         uncached = nil
-        let missing = max(waitingCount - Int64(cached.count), 0)
-        waitingCount = Int64(cached.count)
+        return correctCount(to: Int64(cached.count))
+    }
+
+    // MARK: Counting
+
+    /// Has the waiting records found and counted again, because the log may have lost some.
+    mutating func beginRecount() {
+        dropCache()
+        recount = uncached.map { Recount(nextOffset: $0.lowerBound) }
+    }
+
+    /// Counts a record of this key from a scan, if it waits and the scan continues the `recount`.
+    mutating func count(_ offset: Int64, from scanned: Range<Int64>) {
+        guard let next = recount?.nextOffset, scanned.contains(next), offset >= next else { return }
+        if waitingOffsets?.contains(offset) == true { recount?.count += 1 }
+    }
+
+    /// Passes over a scan, after `count` has seen all its records of this key.
+    ///
+    /// - Returns: how many records have turned out to be missing from the log.
+    mutating func advanceRecount(over scanned: Range<Int64>) -> Int64 {
+        guard let progress = recount, scanned.contains(progress.nextOffset) else { return 0 }
+        guard let end = waitingOffsets?.upperBound, scanned.upperBound < end else {
+            return correctCount(to: progress.count)
+        }
+        recount?.nextOffset = scanned.upperBound
+        return 0
+    }
+
+    /// Takes the true number of waiting records, and returns how many are missing.
+    private mutating func correctCount(to count: Int64) -> Int64 {
+        let missing = max(waitingCount - count, 0)
+        waitingCount = max(count, 0)
+        recount = nil
         return missing
     }
 

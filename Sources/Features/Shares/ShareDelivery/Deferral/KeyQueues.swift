@@ -29,9 +29,9 @@ struct KeyQueues {
     /// See `DeferralRules.storesKeyDetails`.
     private var storesDetails = false
     /// The log has deleted the records below this offset.
-    private var logStartOffset: Int64 = 0
+    private(set) var logStartOffset: Int64 = 0
     /// Compaction may have removed any record below this offset.
-    private var cleanedOffset: Int64 = 0
+    private(set) var cleanedOffset: Int64 = 0
     /// The offsets that the group has reached while its order was off. The last range is endless while it is off.
     ///
     /// Without them a record would be delivered twice:
@@ -48,6 +48,8 @@ struct KeyQueues {
     private var timers: [Timer] = []
     /// The keys that wait for a scan: for their next record, or to learn whether all their records are scheduled.
     private var keysToScan: Set<KeyHash> = []
+    /// The keys whose queues have a `recount`.
+    private var keysToRecount: Set<KeyHash> = []
 
     /// - Parameter offset: the first that the group has not reached.
     init(startingAt offset: Int64) { scheduled = ScheduledKeys(startingAt: offset) }
@@ -105,7 +107,8 @@ struct KeyQueues {
             unorderedOffsets.append(min(start, nextOffset)..<nextOffset)
         }
         unorderedOffsets.removeAll { $0.isEmpty || $0.upperBound <= firstWaiting }
-        dropCaches(below: .max)
+        for index in queues.values.indices { queues.values[index].dropCache() }
+        rebuildIndexes()
     }
 
     // MARK: Adding and removing
@@ -145,8 +148,9 @@ struct KeyQueues {
         }
         var queue = KeyQueue(scheduled.remove(key) ?? [])
         if let first = queue.cached.first, first.offset < max(logStartOffset, cleanedOffset) {
-            queue.dropCache()
+            queue.beginRecount()
             keysToScan.insert(key)
+            keysToRecount.insert(key)
         }
         queues[key] = queue
         candidates.append(key)
@@ -273,7 +277,32 @@ struct KeyQueues {
         let refilled = keysToScan.filter { queues[$0]?.needsScan != true }
         keysToScan.subtract(refilled)
         candidates.append(contentsOf: refilled)
+        removeRecountedKeys()
         return missing
+    }
+
+    var isRecounting: Bool { !keysToRecount.isEmpty }
+
+    /// The lowest offset in `readable` from which on a key's waiting records have to be counted.
+    func nextRecountOffset(in readable: Range<Int64>) -> Int64? {
+        keysToRecount.lazy.compactMap { queues[$0]?.recount?.nextOffset }.filter(readable.contains).min()
+    }
+
+    /// Counts the waiting records in a scan.
+    ///
+    /// - Returns: how many have turned out to be missing from the log.
+    mutating func recount(by scan: LogScan) -> Int64 {
+        for record in scan.records where !wasUnordered(record.offset) {
+            if let key = record.key { queues[key]?.count(record.offset, from: scan.offsets) }
+        }
+        var missing: Int64 = 0
+        for key in keysToRecount { missing += queues[key]?.advanceRecount(over: scan.offsets) ?? 0 }
+        removeRecountedKeys()
+        return missing
+    }
+
+    private mutating func removeRecountedKeys() {
+        keysToRecount = keysToRecount.filter { queues[$0]?.recount != nil }
     }
 
     /// Takes a scan for the `ScheduledKeys`.
@@ -296,19 +325,19 @@ struct KeyQueues {
     /// Has the keys look for their records again, now that the log begins at this offset.
     mutating func logStartMoved(to offset: Int64) {
         logStartOffset = offset
-        dropCaches(below: offset)
+        beginRecounts(below: offset)
     }
 
     /// Has the keys look for their records again, now that the log is compacted below this offset.
     mutating func logCompacted(below offset: Int64) {
         cleanedOffset = offset
-        dropCaches(below: offset)
+        beginRecounts(below: offset)
     }
 
-    private mutating func dropCaches(below offset: Int64) {
+    private mutating func beginRecounts(below offset: Int64) {
         for index in queues.values.indices {
-            guard let first = queues.values[index].cached.first, first.offset < offset else { continue }
-            queues.values[index].dropCache()
+            guard let waiting = queues.values[index].waitingOffsets, waiting.lowerBound < offset else { continue }
+            queues.values[index].beginRecount()
         }
         rebuildIndexes()
     }
@@ -317,11 +346,13 @@ struct KeyQueues {
     private mutating func rebuildIndexes() {
         keysByOffset = [:]
         keysToScan = []
+        keysToRecount = []
         timers = []
         candidates = ArraySlice(queues.keys)
         for (key, queue) in queues {
             if let offset = queue.current { keysByOffset[offset] = key }
             if queue.needsScan { keysToScan.insert(key) }
+            if queue.recount != nil { keysToRecount.insert(key) }
         }
     }
 
@@ -366,9 +397,11 @@ struct KeyQueues {
             let offset = try cursor.varlong(atLeast: 0, atMost: nextOffset - 1)
             queues[key]?.redeliveries.append(offset)
         }
+        let wasRecounting = try cursor.varlong(atLeast: 0, atMost: 1) == 1
+        if wasRecounting { beginRecounts(below: .max) }
     }
 
-    /// Writes the earlier delays, the scheduled keys and the redeliveries, which format level 4 has added.
+    /// Writes the earlier delays, the scheduled keys, the redeliveries and `isRecounting`, which format level 4 has added.
     func writeDetails(to writer: inout ByteWriter) {
         delayHistory.write(to: &writer)
         scheduled.write(to: &writer)
@@ -379,5 +412,6 @@ struct KeyQueues {
                 writer.writeVarlong(offset)
             }
         }
+        writer.writeVarlong(isRecounting ? 1 : 0)
     }
 }

@@ -37,6 +37,8 @@ public struct LogScan: Equatable, Sendable {
         case newRecords
         /// The next records of keys, where `KeyQueues` had no room to remember them.
         case waitingRecords
+        /// All waiting records of the keys of which the log may have lost some, for reports.
+        case recount
         /// The next records to fall due, where `Schedule` had no room to remember them.
         case scheduledRecords
         /// The scheduled record with the lowest offset, for reports and resets.

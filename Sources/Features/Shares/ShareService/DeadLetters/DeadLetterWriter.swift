@@ -6,6 +6,7 @@ import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLogStorage
+import MartletMetadata
 import MartletPartitions
 import MartletRecords
 import MartletReplication
@@ -43,9 +44,10 @@ final class DeadLetterWriter {
         // Undelivered records that have to wait do not hold up the letters of the others.
         let problemOfUndelivered = records.hasUndeliveredDeadRecords ? clearance.problemOfUndeliveredRecords() : nil
         let hosted = partition.hosted
-        let letters = DeadLetters(records, group: partition.group, source: hosted.id, topicID: hosted.topicID) {
-            !$0.isBeforeDelivery || problemOfUndelivered == nil
-        }
+        let origin = partition.environment.view.image.formatLevel.hasDeadLetterOrigins ? partition.storage.origin : nil
+        let letters = DeadLetters(
+            records, group: partition.group, source: hosted.id, topicID: hosted.topicID,
+            originTimestamp: origin?.timestamp, where: { !$0.isBeforeDelivery || problemOfUndelivered == nil })
         guard let letters else {
             if let problemOfUndelivered { backOff(because: problemOfUndelivered, in: partition) }
             return

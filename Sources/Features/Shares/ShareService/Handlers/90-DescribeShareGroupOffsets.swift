@@ -134,9 +134,11 @@ struct DescribeShareGroupOffsetsHandler {
         }
         guard includesDetails else { return row }
 
+        let origin = state.origin(ifLoadedAt: wall)
         var details = Response.Details(
             retryCount: state.retryCount, archivingCount: state.archivingCount, deadCount: state.deadCount,
-            rewoundCount: state.rewoundCount, deletedCount: state.deletedCount)
+            rewoundCount: state.rewoundCount, deletedCount: state.deletedCount, originOffset: origin.offset,
+            originTimestamp: origin.timestamp)
         details.deferral = describeDeferral(in: state, wall: wall)
         if isLive {
             details.deliveryProblem = leader.deliveryProblem

@@ -51,7 +51,7 @@ final class ShareHost {
             let partition = open(hosted, for: member.group)
             guard let partition, let newRuns = partition.records?.removingRepetitions(from: runs) else {
                 // The locks have ended, but only the stored state says whether the records are finished.
-                partition?.claim(createsGroup: false)
+                partition?.claim(creating: .nothing)
                 return completion(ShareError(.coordinatorLoadInProgress))
             }
             RedeliveryCheck.run(on: newRuns, in: partition) { outcome in
@@ -140,7 +140,7 @@ final class ShareHost {
         case .describe:
             completion(describe(hosted, for: group, comparingWith: operation.state))
         case .resume:
-            open(hosted, for: group)?.claim(createsGroup: false)
+            open(hosted, for: group)?.claim(creating: .nothing)
             completion(ShareStateResult())
         case .appendDeadLetters:
             environment.append(deadLetters: operation.payload, to: hosted) { error in

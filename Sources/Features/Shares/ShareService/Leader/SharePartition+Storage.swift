@@ -20,7 +20,7 @@ extension SharePartition {
         return storage.snapshot(of: records, log: leaderLog, now: now, wall: wall)
     }
 
-    func claim(createsGroup: Bool) { perform(storage.claim(createsGroup: createsGroup)) }
+    func claim(creating creation: ShareClaimCreation) { perform(storage.claim(creating: creation)) }
 
     func checkClaim() { perform(storage.checkClaim()) }
 
@@ -52,8 +52,8 @@ extension SharePartition {
             switch effect {
             case .findStartOffset:
                 findStartOffset()
-            case .sendClaim(let startOffset, let createsGroup):
-                sendClaim(startOffset: startOffset, createsGroup: createsGroup)
+            case .sendClaim(let startOffset, let creation):
+                sendClaim(startOffset: startOffset, creating: creation)
             case .startClaimBackoff(let delay):
                 environment.loop.schedule(after: .milliseconds(delay)) { [self] in
                     perform(storage.claimBackoffEnded(hasMembers: hasMembers))
@@ -106,12 +106,11 @@ extension SharePartition {
         }
     }
 
-    private func sendClaim(startOffset: Int64, createsGroup: Bool) {
+    private func sendClaim(startOffset: Int64, creating creation: ShareClaimCreation) {
         let history = ShareLogHistory(of: leaderLog, below: startOffset)
         var proposed = SharePartitionValue(startingAt: startOffset, logHistory: history)
         proposed.leaderEpoch = leaderLog.leaderEpoch.rawValue
-        let kind: ShareStateOperationKind = createsGroup ? .createAndClaim : .claim
-        environment.router.send(kind, group: group, partition: hosted.key, payload: proposed.payload) { [self] result in
+        environment.router.claim(hosted.key, of: group, proposing: proposed, creating: creation) { [self] result in
             let effects = storage.claimEnded(
                 with: result.state, error: result.errorCode, log: leaderLog, now: now, wall: wall)
             perform(effects)

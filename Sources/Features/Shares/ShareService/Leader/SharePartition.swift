@@ -115,8 +115,7 @@ final class SharePartition: PartitionSubscriber {
             isClaimInDoubt = isNewMember || now - storage.lastWriteTime > Self.claimCheckInterval
         }
         if records == nil {
-            // A worker without a session sends no heartbeat, which would have created the group.
-            claim(createsGroup: member.isSessionless)
+            claim(creating: member.isSessionless ? .group : .position)
         } else if isClaimInDoubt {
             checkClaim()
         }

@@ -271,7 +271,8 @@ final class ShareRead {
             // response, so they would reach the delivery limit and get dead letters.
             let skipsGaps = order.skipsGaps || batchOffsets.lowerBound < records.nextOffset
             let looksForGaps = skipsGaps && header.recordCount <= header.lastOffsetDelta
-            switch looksForGaps ? findRecords(in: batch) : nil {
+            let gapSearch = looksForGaps ? findRecords(in: batch) : nil
+            switch gapSearch {
             case .tooLarge: return nil
             case .records(let present):
                 records.acquire(batchOffsets, withRecordsAt: present, into: &acquisition, now: now, rules: rules)

@@ -87,9 +87,9 @@ import Testing
         try bench.call(.shareState("q", .alter([ShareReset(partition: stored, offset: 0)])))
         bench.budget.limit = 1
         let start = SharePartitionValue(startingAt: 0)
-        #expect(!isRefused(.shareState("q", .claim(stored, start, createsGroup: false), owner: .anonymous)))
+        #expect(!isRefused(.shareState("q", .claim(stored, start, creating: .position), owner: .anonymous)))
         #expect(!isRefused(.shareState("q", .write(stored, start), owner: .anonymous)))
-        #expect(isRefused(.shareState("q", .claim(other, start, createsGroup: false), owner: .anonymous)))
+        #expect(isRefused(.shareState("q", .claim(other, start, creating: .position), owner: .anonymous)))
         #expect(isRefused(.shareState("r", .alter([ShareReset(partition: stored, offset: 0)]), owner: .anonymous)))
     }
 }

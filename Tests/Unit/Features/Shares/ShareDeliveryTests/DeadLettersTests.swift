@@ -22,7 +22,8 @@ struct DeadLettersTests {
         var original = BatchBuilder()
         _ = original.append(timestamp: 1, key: nil, value: [UInt8](repeating: 0, count: valueBytes), headers: [])
         let source = TopicPartition(topic: String(repeating: "t", count: 249), partition: .max)
-        let letters = try #require(DeadLetters(records, group: "workers", source: source, topicID: .zero))
+        let letters = try #require(
+            DeadLetters(records, group: "workers", source: source, topicID: .zero, originTimestamp: .max))
         return letters.batch(from: original.finish().all.bytes, below: 1, limits: limits, timestamp: 2).bytes.count
     }
 

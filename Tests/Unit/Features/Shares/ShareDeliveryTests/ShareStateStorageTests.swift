@@ -19,9 +19,9 @@ final class ShareStateStorageTests {
     private var records = InFlightRecords(startingAt: 0)
     private let log = ModelLog(epochs: [1, 1, 1], leaderEpoch: 2)
 
-    private func beginClaim(createsGroup: Bool = false) {
-        #expect(storage.claim(createsGroup: createsGroup) == [.findStartOffset])
-        #expect(storage.startOffsetFound(3) == [.sendClaim(startOffset: 3, createsGroup: createsGroup)])
+    private func beginClaim(creating creation: ShareClaimCreation = .position) {
+        #expect(storage.claim(creating: creation) == [.findStartOffset])
+        #expect(storage.startOffsetFound(3) == [.sendClaim(startOffset: 3, creating: creation)])
     }
 
     private func endClaim(with value: SharePartitionValue? = nil, error: ErrorCode = .none) -> [Effect] {
@@ -51,32 +51,40 @@ final class ShareStateStorageTests {
 
     @Test func aFailedClaimIsRepeatedWithTheSameStartOffset() {
         beginClaim()
-        #expect(storage.claim(createsGroup: true).isEmpty)
+        #expect(storage.claim(creating: .nothing).isEmpty)
         #expect(endClaim(error: .coordinatorNotAvailable) == [.startClaimBackoff(milliseconds: 100)])
-        #expect(storage.claim(createsGroup: true).isEmpty)
+        #expect(storage.claim(creating: .nothing).isEmpty)
         #expect(storage.checkClaim().isEmpty)
         #expect(!storage.isIdle)
-        #expect(storage.claimBackoffEnded(hasMembers: true) == [.sendClaim(startOffset: 3, createsGroup: false)])
+        #expect(storage.claimBackoffEnded(hasMembers: true) == [.sendClaim(startOffset: 3, creating: .position)])
         #expect(endClaim(error: .groupIdNotFound) == [.startClaimBackoff(milliseconds: 1_000)])
         #expect(storage.claimBackoffEnded(hasMembers: false).isEmpty)
         #expect(storage.isIdle)
     }
 
+    @Test func aFetchLetsTheNextAttemptCreateTheGroup() {
+        beginClaim(creating: .nothing)
+        #expect(storage.claim(creating: .group).isEmpty)
+        _ = endClaim(error: .groupIdNotFound)
+        #expect(!storage.isGroupOfOtherKind)
+        #expect(storage.claimBackoffEnded(hasMembers: true) == [.sendClaim(startOffset: 3, creating: .group)])
+    }
+
     @Test func aFailedSearchIsLeftToTheNextRequest() {
-        _ = storage.claim(createsGroup: false)
+        _ = storage.claim(creating: .position)
         #expect(storage.startOffsetSearchFailed() == [.startClaimBackoff(milliseconds: 100)])
         #expect(storage.claimBackoffEnded(hasMembers: true).isEmpty)
-        #expect(storage.claim(createsGroup: false) == [.findStartOffset])
+        #expect(storage.claim(creating: .position) == [.findStartOffset])
     }
 
     @Test func aSearchThatEndsAfterClosingClaimsNothing() {
-        _ = storage.claim(createsGroup: false)
+        _ = storage.claim(creating: .position)
         _ = storage.close()
         #expect(storage.startOffsetFound(3).isEmpty)
     }
 
     @Test func fetchesLearnOfAGroupOfAnotherKind() {
-        beginClaim(createsGroup: true)
+        beginClaim(creating: .group)
         #expect(endClaim(error: .groupIdNotFound).first == .wakeFetches)
         #expect(storage.isGroupOfOtherKind)
     }

@@ -145,7 +145,7 @@ export function redriveChange(group) {
       const plan = await steps(cursor => api.post(route, { ...request, cursor, dryRun: true }, signal), signal, show);
       show(
         notice("info", `${format.count(plan.count, "record")} will be sent back${plan.inPlace ? ", in place" : ""}.`),
-        plan.resolved > 0 && notice("info", `Left out, because they no longer block their keys: ${format.count(plan.resolved, "record")}`),
+        plan.resolved > 0 && notice("info", `Left out, because they no longer block their keys or came back by a reset: ${format.count(plan.resolved, "record")}`),
         plan.inPlace && plan.written > 0 && notice("info", `Written from their copies instead, because the originals are gone: ${format.count(plan.written, "record")}`),
         plan.unjudged.notice(),
         missingFields(plan.missingFields),
