@@ -3,8 +3,8 @@ extension BrokerSetting<Int64> {
         long(
             "martlet.state.max.bytes", 448 << 20, .atLeast(1), update: .clusterWide,
             about: """
-                Memory in bytes of each of the budgets for groups, producer ids and transactional ids. New ones \
-                are refused at half of it.
+                Memory in bytes of each of the budgets for groups, producer ids, transactional ids and the keys of \
+                ordered queues. New groups and ids are refused at half of it.
                 """))
 
     public static let quotaWindowNum = Self(

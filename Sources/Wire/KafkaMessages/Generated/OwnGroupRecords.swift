@@ -145,6 +145,7 @@ public struct SharePartitionValue: KafkaMessage {
     public var failures: [ShareFailure] = []
     public var keyLockMs: Int64 = 0
     public var origin: ShareOrigin? = nil
+    public var owner: Int32 = 0
 
     public init() {}
 
@@ -171,6 +172,7 @@ public struct SharePartitionValue: KafkaMessage {
         failures: [ShareFailure] = [],
         keyLockMs: Int64 = 0,
         origin: ShareOrigin? = nil,
+        owner: Int32 = 0,
     ) {
         self.claim = claim
         self.sequence = sequence
@@ -194,6 +196,7 @@ public struct SharePartitionValue: KafkaMessage {
         self.failures = failures
         self.keyLockMs = keyLockMs
         self.origin = origin
+        self.owner = owner
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -222,6 +225,7 @@ public struct SharePartitionValue: KafkaMessage {
             case 7: failures = try field.array(compact: true, version: version)
             case 8: keyLockMs = try field.int64()
             case 9: origin = try field.nullableStructure(version: version)
+            case 10: owner = try field.int32()
             default: return false
             }
             return true
@@ -252,7 +256,8 @@ public struct SharePartitionValue: KafkaMessage {
         let hasFailures = !failures.isEmpty
         let hasKeyLockMs = keyLockMs != 0
         let hasOrigin = origin != nil
-        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName, hasDeletedCount, hasScheduledCount, hasBlockingCount, hasLagStartOffset, hasFailures, hasKeyLockMs, hasOrigin)
+        let hasOwner = owner != 0
+        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName, hasDeletedCount, hasScheduledCount, hasBlockingCount, hasLagStartOffset, hasFailures, hasKeyLockMs, hasOrigin, hasOwner)
         if hasLogHistory {
             let start = writer.beginTaggedField(0)
             try writer.writeNullable(logHistory, version: version)
@@ -301,6 +306,11 @@ public struct SharePartitionValue: KafkaMessage {
         if hasOrigin {
             let start = writer.beginTaggedField(9)
             try writer.writeNullable(origin, version: version)
+            writer.insertSize(at: start)
+        }
+        if hasOwner {
+            let start = writer.beginTaggedField(10)
+            writer.write(owner)
             writer.insertSize(at: start)
         }
     }
@@ -424,5 +434,61 @@ public struct SharePartitionValue: KafkaMessage {
         }
 
         public static func minimumSize(version: Int16) -> Int { 17 }
+    }
+}
+
+/// GroupOwnerKey (record type 1002), versions 0 to 0.
+public struct GroupOwnerKey: KafkaMessage {
+    public static let recordType: Int16 = 1002
+    public static let versions: ClosedRange<Int16> = 0...0
+    public static let flexibleVersions: Int16 = .max
+
+    public var groupId: String = ""
+
+    public init() {}
+
+    public init(
+        groupId: String = "",
+    ) {
+        self.groupId = groupId
+    }
+
+    public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        guard Self.versions.contains(version) else { throw .unsupportedVersion }
+        groupId = try cursor.string(compact: false)
+    }
+
+    public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        guard Self.versions.contains(version) else { throw .unsupportedVersion }
+        try writer.write(groupId, compact: false)
+    }
+}
+
+/// GroupOwnerValue (record type 1002), versions 0 to 0, flexible from 0.
+public struct GroupOwnerValue: KafkaMessage {
+    public static let recordType: Int16 = 1002
+    public static let versions: ClosedRange<Int16> = 0...0
+    public static let flexibleVersions: Int16 = 0
+
+    public var owner: Int32 = 0
+
+    public init() {}
+
+    public init(
+        owner: Int32 = 0,
+    ) {
+        self.owner = owner
+    }
+
+    public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+        guard Self.versions.contains(version) else { throw .unsupportedVersion }
+        owner = try cursor.int32()
+        try cursor.skipTaggedFields()
+    }
+
+    public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+        guard Self.versions.contains(version) else { throw .unsupportedVersion }
+        writer.write(owner)
+        writer.writeUnsignedVarint(0)
     }
 }

@@ -52,6 +52,7 @@ public struct TransactionLogValue: KafkaMessage {
     public var clientHost: String = ""
     public var lastProducerEpoch: Int16 = -1
     public var firstEpochWithoutAbort: Int16 = -1
+    public var owner: Int32 = 0
 
     public init() {}
 
@@ -71,6 +72,7 @@ public struct TransactionLogValue: KafkaMessage {
         clientHost: String = "",
         lastProducerEpoch: Int16 = -1,
         firstEpochWithoutAbort: Int16 = -1,
+        owner: Int32 = 0,
     ) {
         self.producerId = producerId
         self.previousProducerId = previousProducerId
@@ -87,6 +89,7 @@ public struct TransactionLogValue: KafkaMessage {
         self.clientHost = clientHost
         self.lastProducerEpoch = lastProducerEpoch
         self.firstEpochWithoutAbort = firstEpochWithoutAbort
+        self.owner = owner
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -110,6 +113,7 @@ public struct TransactionLogValue: KafkaMessage {
                 case 10001: clientHost = try field.string(compact: true)
                 case 10002: lastProducerEpoch = try field.int16()
                 case 10003: firstEpochWithoutAbort = try field.int16()
+                case 10004: owner = try field.int32()
                 default: return false
                 }
                 return true
@@ -140,7 +144,8 @@ public struct TransactionLogValue: KafkaMessage {
             let hasClientHost = !clientHost.isEmpty
             let hasLastProducerEpoch = lastProducerEpoch != -1
             let hasFirstEpochWithoutAbort = firstEpochWithoutAbort != -1
-            writer.writeTagCount(hasPreviousProducerId, hasNextProducerId, hasClientTransactionVersion, hasNextProducerEpoch, hasClientId, hasClientHost, hasLastProducerEpoch, hasFirstEpochWithoutAbort)
+            let hasOwner = owner != 0
+            writer.writeTagCount(hasPreviousProducerId, hasNextProducerId, hasClientTransactionVersion, hasNextProducerEpoch, hasClientId, hasClientHost, hasLastProducerEpoch, hasFirstEpochWithoutAbort, hasOwner)
             if hasPreviousProducerId {
                 let start = writer.beginTaggedField(0)
                 writer.write(previousProducerId)
@@ -179,6 +184,11 @@ public struct TransactionLogValue: KafkaMessage {
             if hasFirstEpochWithoutAbort {
                 let start = writer.beginTaggedField(10003)
                 writer.write(firstEpochWithoutAbort)
+                writer.insertSize(at: start)
+            }
+            if hasOwner {
+                let start = writer.beginTaggedField(10004)
+                writer.write(owner)
                 writer.insertSize(at: start)
             }
         }

@@ -207,6 +207,8 @@ package let allMessages: [any KafkaMessage.Type] = [
     GroupKindValue.self,
     SharePartitionKey.self,
     SharePartitionValue.self,
+    GroupOwnerKey.self,
+    GroupOwnerValue.self,
     TransactionLogKey.self,
     TransactionLogValue.self,
 ]
