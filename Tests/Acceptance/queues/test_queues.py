@@ -1,8 +1,8 @@
 """Share groups where they meet other features. Jobs are numbers; tests that hold single jobs take them by HTTP."""
 
-import re
 import asyncio
 import json
+import re
 import signal
 import socket
 import subprocess
