@@ -35,11 +35,11 @@ struct QueuePlanner {
         if let other = existing.topics.subtracting([queue.topic]).min() {
             return "the group \(queue.group) cannot be deleted, since it also reads the topic \(other)"
         }
-        if let use = existing.otherUse { return "the queue \(queue.topic) cannot be deleted, since \(use)" }
         // With a wrong name of the group, the topics would be deleted under running workers.
         if existing.settings.isEmpty, cluster.topics[queue.topic] != nil {
             return "the topic \(queue.topic) is no queue with the group \(queue.group)"
         }
+        if let use = existing.otherUse { return "the queue \(queue.topic) cannot be deleted, since \(use)" }
         return nil
     }
 
