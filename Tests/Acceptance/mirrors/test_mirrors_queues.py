@@ -105,3 +105,27 @@ def test_a_queue_goes_to_kafka_and_back(source, target, tmp_path):
         mirrors.create(kafka, target, "jobs")
         mirrors.promote(target)
     assert numbers(take(target, 3)) == [2, 3, 4]
+
+
+@nightly
+def test_a_letter_without_a_copy_finds_its_mirrored_job(source, target):
+    queue = queues.Queue(source)
+    queue.set(queues.NO_COPY)
+    queue.add([0])
+    queues.reject(queue, 1)
+    mirrors.create(source, target, "*")
+    mirrors.promote(target)
+    assert "sent 1 record" in call(target, "group", "redrive", "workers", "--execute")
+
+
+@nightly
+def test_new_partitions_wait_for_an_ordered_group_of_the_target(source, target):
+    call(source, "topic", "create", "jobs")
+    add(source, [0])
+    mirrors.create(source, target, "*")
+    call(target, "config", "set", "--group", "workers", "share.auto.offset.reset=earliest", queues.ORDERED)
+    take(target, 1)
+    call(source, "topic", "alter", "jobs", "--partitions", "2")
+    wait_until(lambda: "has 2 partitions at the source, but 1 here" in problem(target))
+    call(target, "config", "set", "--group", "workers", "martlet.share.order=none")
+    wait_until(lambda: len(start_offsets(target)) == 2)

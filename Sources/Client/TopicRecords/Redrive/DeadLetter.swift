@@ -157,12 +157,14 @@ struct DeadLetter {
         let found: [Substring] = [
             "\(topicID)", "\(record.timestamp)", "\(checksum(record.key))", "\(checksum(record.value))",
         ]
-        // A copy need not have the topic's id, since a mirror's topic has the same records under another one.
+        // A mirror's topic has the same records under another id. So the id decides only if the letter has nothing else.
         let fitsApartFromTopic = found.dropFirst().starts(with: identity.dropFirst())
         let isSame =
             if let copy = job {
                 fitsApartFromTopic && copy.key == record.key.map(Array.init)
                     && copy.value == record.value.map(Array.init)
+            } else if identity.count == found.count {
+                fitsApartFromTopic
             } else if identity.isEmpty {
                 record.timestamp <= timestamp
             } else {

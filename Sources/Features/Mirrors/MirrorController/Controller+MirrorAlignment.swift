@@ -25,13 +25,17 @@ public struct AlignmentReport: Sendable {
 
 extension Controller {
     /// Creates the mirrored topics that a mirror lacks, and gives its topics the partitions, settings and rules that the source has.
+    ///
+    /// - Parameter refusedGrowth: why topics must get no more partitions, by their names here.
     public func align(
-        mirror: String, with survey: SourceSnapshot, using generator: inout some RandomNumberGenerator
+        mirror: String, with survey: SourceSnapshot, refusedGrowth: [String: ControllerError] = [:],
+        using generator: inout some RandomNumberGenerator
     ) -> ControllerResult<AlignmentReport> {
         guard let settings = image.mirrors.settings[mirror].flatMap({ try? MirrorSettings($0) }),
             settings.state == .running
         else { return ControllerResult(reply: AlignmentReport()) }
-        var alignment = TopicAlignment(mirror: mirror, settings: settings, survey: survey, controller: self)
+        var alignment = TopicAlignment(
+            mirror: mirror, settings: settings, survey: survey, refusedGrowth: refusedGrowth, controller: self)
         for topic in survey.topics { alignment.align(topic, using: &generator) }
         let groups = ShareGroupAlignment(of: survey.shareGroups, mirror: mirror, controller: alignment.controller)
         var allowed = survey
@@ -72,6 +76,7 @@ private struct TopicAlignment {
     let mirror: String
     let settings: MirrorSettings
     let survey: SourceSnapshot
+    let refusedGrowth: [String: ControllerError]
     /// Its image has `records` already.
     var controller: Controller
     var records: [MetadataRecord] = []
@@ -187,7 +192,8 @@ private struct TopicAlignment {
         updateSettings(of: topic, source)
         guard source.partitionCount > topic.partitions.count else { return }
         let request = CreatePartitionsRequest.CreatePartitionsTopic(count: source.partitionCount, assignments: nil)
-        do {
+        do throws(ControllerError) {
+            if let refusal = refusedGrowth[topic.name] { throw refusal }
             let partitions = try controller.addPartitions(
                 request, to: topic, atMost: partitionBudget, using: &generator)
             partitionBudget -= partitions.count

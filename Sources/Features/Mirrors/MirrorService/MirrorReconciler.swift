@@ -13,6 +13,7 @@ import MartletMirroring
 import MartletPartitions
 import MartletRuntime
 import MartletServerAdmin
+import MartletShareService
 
 /// Keeps all of a mirror but its records in line with the source, in *rounds* of these steps:
 ///
@@ -287,7 +288,7 @@ final class MirrorReconciler {
 
     /// Mirrors the schemas. That follows the survey of topics, so that a new topic finds those registered before it.
     private func mirrorSchemas(_ round: Round) {
-        guard let schemas else { return align(round) }
+        guard let schemas else { return checkNewPartitions(round) }
         let image = manager.view.image
         let selection = settings.topics
         let mirroredTopics = Set(image.mirroredTopics(of: name).map(\.topic.name))
@@ -308,16 +309,28 @@ final class MirrorReconciler {
                 round.status.problem = problem
                 round.survey.topics.removeAll { !mirroredTopics.contains(selection.targetName(of: $0.name)) }
             }
-            align(round)
+            checkNewPartitions(round)
         }
     }
 
     // MARK: 3. Topics and rules
 
-    private func align(_ round: Round) {
+    /// Keeps a topic at its number of partitions while more would break the order of a queue here.
+    private func checkNewPartitions(_ round: Round) {
+        let sourceCounts = Dictionary(round.survey.topics.map { ($0.name, $0.partitionCount) }) { first, _ in first }
+        let growing = manager.view.image.mirroredTopics(of: name).filter {
+            !$0.mirrored.isPromoted && sourceCounts[$0.mirrored.sourceName, default: 0] > $0.topic.partitions.count
+        }
+        manager.shares.checkNewPartitions(of: growing.map(\.topic.name), forMirror: name) { [self] refusals in
+            guard !hasEnded else { return }
+            align(round, refusedGrowth: refusals)
+        }
+    }
+
+    private func align(_ round: Round, refusedGrowth: [String: ControllerError]) {
         guard dryRun == nil else { return predictAlignment(round) }
         manager.controllerChannel.decide { [name, survey = round.survey] controller, random in
-            controller.align(mirror: name, with: survey, using: &random)
+            controller.align(mirror: name, with: survey, refusedGrowth: refusedGrowth, using: &random)
         } completion: { [self] report, change in
             guard !hasEnded else { return }
             audit(change.auditTexts, isConfirmed: change.isConfirmed)

@@ -1,3 +1,4 @@
+import MartletAuthorization
 import MartletBrokerCore
 import MartletBytes
 import MartletConfiguration
@@ -76,7 +77,22 @@ package final class ShareGroupService: ShardService {
     package func checkNewPartitions(
         of topics: [String], for context: RequestContext, completion: @escaping ([String: ControllerError]) -> Void
     ) {
-        OrderedTopicCheck(environment: environment, context: context).run(on: topics, completion: completion)
+        let check = OrderedTopicCheck(
+            environment: environment, groups: environment.settings.orderedGroups,
+            isVisible: { context.sees(.describe, on: .group($0.text)) })
+        check.run(on: topics, completion: completion)
+    }
+
+    /// The same check for a mirror. The groups that it copies do not count, because its source has checked those.
+    package func checkNewPartitions(
+        of topics: [String], forMirror mirror: String, completion: @escaping ([String: ControllerError]) -> Void
+    ) {
+        let localGroups = environment.settings.orderedGroups.filter { group in
+            let settings = environment.view.image.configuration(of: ConfigurationResource(kind: .group, name: group))
+            return GroupSettings(.defaults, own: settings)[.shareMirror] != mirror
+        }
+        let check = OrderedTopicCheck(environment: environment, groups: localGroups, isVisible: { _ in false })
+        check.run(on: topics, completion: completion)
     }
 
     package func stop() {

@@ -1,4 +1,3 @@
-import MartletAuthorization
 import MartletBrokerCore
 import MartletBytes
 import MartletController
@@ -19,11 +18,13 @@ import MartletRuntime
 /// 3. It learns of the second, and writes the key's next job there. Two workers get the two jobs at once.
 struct OrderedTopicCheck {
     let environment: ShareEnvironment
-    let context: RequestContext
+    /// The ordered groups that count.
+    let groups: [Name]
+    /// Whether an error may name the group.
+    let isVisible: (Name) -> Bool
 
     /// - Parameter completion: gets an error for each topic that is refused. All are, if a coordinator does not respond.
     func run(on topics: [String], completion: @escaping ([String: ControllerError]) -> Void) {
-        let groups = environment.settings.orderedGroups
         let hasPositions = environment.topics[CoordinatorTopic.groups.name] != nil
         guard hasPositions, !topics.isEmpty else { return completion([:]) }
         let results = ResultCollector<ShareStateResult>(count: groups.count) { results in
@@ -56,7 +57,7 @@ struct OrderedTopicCheck {
     }
 
     private func refusal(of topic: String, by group: Name) -> ControllerError {
-        let reader = context.sees(.describe, on: .group(group.text)) ? "The share group \(group)" : "A share group"
+        let reader = isVisible(group) ? "The share group \(group)" : "A share group"
         return ControllerError(
             .policyViolation,
             """
