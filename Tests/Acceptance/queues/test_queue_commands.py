@@ -73,6 +73,15 @@ def test_a_queue_is_deleted_only_if_nobody_uses_it(broker):
     assert "jobs is no queue" in refusal()
 
 
+def test_a_refused_deletion_keeps_the_position(make_broker):
+    broker = make_broker(settings=queues.SETTINGS | {"delete.topic.enable": "false"}).start()
+    call(broker, *CREATE)
+    add(broker, range(2))
+    acknowledge(broker, accept=take(broker, 1))
+    run(broker, "queue", "delete", "jobs", status=1)
+    assert queues.numbers(take(broker, 1)) == [1]
+
+
 def test_an_interrupted_deletion_can_be_repeated(broker):
     call(broker, *CREATE)
     call(broker, "group", "delete", "workers")

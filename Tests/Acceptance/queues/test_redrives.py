@@ -109,6 +109,20 @@ def test_a_letter_stays_open_if_a_reset_is_taken_back(broker, queue):
     assert send(broker) == 1
 
 
+def test_a_compacted_job_is_not_redelivered_and_keeps_its_letter(broker, queue):
+    queue.add([0], key="ann")
+    reject(queue, 1)
+    queue.set("cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0", topic="jobs")
+
+    def is_replaced():
+        queue.add([1], key="ann")
+        return 0 not in numbers(http_api.consume(broker, "jobs"))
+
+    wait_until(is_replaced)
+    assert "no such record" in run(broker, "group", "redeliver", "workers", "jobs-0@0", status=1).stderr
+    assert send(broker) == 1
+
+
 def test_a_cursor_keeps_the_conditions_and_the_dry_run(broker, queue):
     add_letters(queue, "a" * 1001 + "b")
     cursor = Api(broker).post(ROUTE, key="a", dryRun=True)["cursor"]

@@ -50,10 +50,7 @@ extension GroupAdmin {
         recordAt offset: Int64, of partition: TopicPartition, in group: String, by action: DeadRecordAction,
         completion: @escaping AdminCompletion<Void>
     ) {
-        let measured = orFail(completion) { (logs: OffsetRanges) in
-            guard action == .skip || logs[partition]?.contains(offset) == true else {
-                return completion(.failure(ClientError(.broker(.invalidRecordState), "the log has no such record")))
-            }
+        func send() {
             let topicID = client.metadata.topics[partition.topic]?.id ?? .zero
             let key = TopicIDPartition(topicID: topicID, partition: partition.partition)
             let member = SessionlessMember(client: client, group: group)
@@ -66,15 +63,37 @@ extension GroupAdmin {
                 completion(.failure(ClientError(error.code, message)))
             }
         }
+        let searched = orFail(completion) { (isInLog: Bool) in
+            guard isInLog else {
+                return completion(.failure(ClientError(.broker(.invalidRecordState), "the log has no such record")))
+            }
+            send()
+        }
         let described = orFail(completion) { (progress: [TopicPartition: ShareProgress]) in
-            // The leader would otherwise give the group a position in the partition.
             guard progress[partition] != nil else {
                 let message = "there is no share group \(group) that reads \(partition)"
                 return completion(.failure(ClientError(.broker(.invalidRecordState), message)))
             }
-            client.bounds(of: [partition], completion: measured)
+            // A record that the log has lost can still block its key.
+            guard action != .skip else { return send() }
+            findRecord(at: offset, of: partition, completion: searched)
         }
         progress(ofShareGroup: group, completion: described)
+    }
+
+    /// Finds out whether the log has a record. Its bounds are not enough, since compaction leaves gaps.
+    private func findRecord(at offset: Int64, of partition: TopicPartition, completion: @escaping AdminCompletion<Bool>)
+    {
+        let measured = orFail(completion) { (logs: OffsetRanges) in
+            guard logs[partition]?.contains(offset) == true else { return completion(.success(false)) }
+            var isFound = false
+            read(offset..<offset + 1, of: partition) { _ in
+                isFound = true
+            } completion: { result in
+                completion(result.map { isFound })
+            }
+        }
+        client.bounds(of: [partition], completion: measured)
     }
 
     /// Adds the first blocked keys to the progress, from the records that block them. It leaves out what it cannot read.
@@ -107,18 +126,31 @@ extension GroupAdmin {
         at offsets: Range<Int64>, of partition: TopicPartition, completion: @escaping ([Int64: [UInt8]]) -> Void
     ) {
         var keys: [Int64: [UInt8]] = [:]
+        read(offsets, of: partition) { record in
+            keys[record.offset] = record.key.map { Array($0.prefix(Self.maximumKeyBytes)) }
+        } completion: { _ in
+            completion(keys)
+        }
+    }
+
+    /// Reads a few records. It fails if that takes longer than a call may.
+    private func read(
+        _ offsets: Range<Int64>, of partition: TopicPartition, visit: @escaping (ConsumedRecord) -> Void,
+        completion: @escaping AdminCompletion<Void>
+    ) {
         // Its own completion keeps the reader alive.
         var reader: RangeReader?
         let timer = client.loop.schedule(after: client.configuration.callTimeout) { reader?.stop() }
         reader = RangeReader(
             [partition: .unverified(offsets)], client: client, isolationLevel: .readUncommitted, fetchBytes: 16 << 10
         ) { record, _ in
-            keys[record.offset] = record.key.map { Array($0.prefix(Self.maximumKeyBytes)) }
+            visit(record)
             return true
-        } completion: { _ in
+        } completion: { result in
             client.loop.cancel(timer)
+            let isComplete = reader?.rest.isEmpty ?? false
             reader = nil
-            completion(keys)
+            completion(result.flatMap { _ in isComplete ? .success(()) : .failure(.stalled(partition)) })
         }
     }
 }

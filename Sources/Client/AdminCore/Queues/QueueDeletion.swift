@@ -5,8 +5,9 @@ import MartletKafkaProtocol
 
 /// Deletes what `QueueCreation` has created. Its methods are in the order of its steps.
 ///
-/// It deletes nothing if the queue shares a part with anything else. The group goes first, because the brokers refuse that
-/// while workers run. Its settings go last: they show that the names belong to a queue, so an interrupted run can be repeated.
+/// It deletes nothing if the queue shares a part with anything else. The topics go first: if the brokers refused that after
+/// the group had gone, all finished jobs would be done again. The group's settings go last. They show that the names belong to a
+/// queue, so an interrupted run can be repeated.
 package final class QueueDeletion {
     package let name: String
     /// The share group. Until the run has found it, this is the given name or else the queue's.
@@ -16,6 +17,8 @@ package final class QueueDeletion {
     private let isGroupGiven: Bool
     private let client: Client
     private var deadLetterTopic = ""
+    /// False if an interrupted run has deleted the share group already.
+    private var hasGroup = true
     private var queues: [QueueSummary] = []
 
     /// - Parameter group: nil for the share group that reads the topic.
@@ -30,7 +33,8 @@ package final class QueueDeletion {
     ///   NON_EMPTY_GROUP while workers run.
     package func run(completion: @escaping AdminCompletion<Void>) {
         let steps = [
-            findGroup, checkSettings, checkOtherTopics, checkOtherGroups, deleteGroup, deleteTopics, deleteSettings,
+            findGroup, checkSettings, checkOtherTopics, checkOtherGroups, checkWorkers, deleteTopics, deleteGroup,
+            deleteSettings,
         ]
         client.changeEach(steps, completion: completion) { step, next in step(next) }
     }
@@ -79,16 +83,16 @@ package final class QueueDeletion {
         client.admin.queues.findUse(of: [name, deadLetterTopic], besides: [group], completion: found)
     }
 
-    private func deleteGroup(completion: @escaping AdminCompletion<Void>) {
-        let deleted = orFail(completion) { [self] (_: Void) in
-            deletedParts.append("group \(group)")
-            completion(.success(()))
+    /// Deletes the positions in no topic. The coordinator refuses that whenever it would refuse to delete the group.
+    private func checkWorkers(completion: @escaping AdminCompletion<Void>) {
+        let checked = orFail(completion) { [self] (response: DeleteShareGroupOffsetsResponse) in
+            hasGroup = response.errorCode != .groupIdNotFound
+            guard hasGroup, response.errorCode != .none else { return completion(.success(())) }
+            completion(
+                .failure(ClientError(response.errorCode, response.errorMessage, doing: "deleting group \(group)")))
         }
-        let found = orFail(completion) { [self] (existing: GroupDescription?) in
-            guard existing?.kind == .share else { return completion(.success(())) }
-            client.admin.groups.delete(group, completion: deleted)
-        }
-        client.admin.groups.find(group, completion: found)
+        let request = DeleteShareGroupOffsetsRequest(groupId: group)
+        client.sendToCoordinator(of: .group(group), request, refusal: { $0.errorCode }, completion: checked)
     }
 
     /// The brokers delete the progress of redrives together with the dead-letter topic.
@@ -103,6 +107,15 @@ package final class QueueDeletion {
                 next(.success(()))
             }
         }
+    }
+
+    private func deleteGroup(completion: @escaping AdminCompletion<Void>) {
+        guard hasGroup else { return completion(.success(())) }
+        let deleted = orFail(completion) { [self] (_: Void) in
+            deletedParts.append("group \(group)")
+            completion(.success(()))
+        }
+        client.admin.groups.delete(group, completion: deleted)
     }
 
     private func deleteSettings(completion: @escaping AdminCompletion<Void>) {

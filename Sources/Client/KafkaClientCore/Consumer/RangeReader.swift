@@ -126,3 +126,11 @@ public final class RangeReader: ConsumerDelegate {
         completion.take()?(result)
     }
 }
+
+extension ClientError {
+    /// For a reader that was stopped because it made no progress.
+    package static func stalled(_ partition: TopicPartition) -> ClientError {
+        ClientError(
+            .timedOut, "\(partition) cannot be read now: it has no leader, a quota is used up, or its bucket is away")
+    }
+}

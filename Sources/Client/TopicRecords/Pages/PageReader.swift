@@ -94,10 +94,3 @@ extension RangeReader {
         ranges.values.allSatisfy { $0.count < 256 } ? 64 << 10 : 1 << 20
     }
 }
-
-extension ClientError {
-    static func stalled(_ partition: TopicPartition) -> ClientError {
-        ClientError(
-            .timedOut, "\(partition) cannot be read now: it has no leader, a quota is used up, or its bucket is away")
-    }
-}
