@@ -255,13 +255,27 @@ def test_a_scheduled_job_keeps_its_time_when_the_longest_delay_is_lowered(broker
     queue.set(ORDERED, DELAYS)
     add(queue, (0, "ann", now_ms() + HOUR), (1, "bob"))
     acknowledge(broker, accept=take(broker, 1))
-    queue.set("martlet.share.delay.max.ms=1000")
+    lower = "martlet.share.delay.max.ms=1000"
+    assert "cannot be lowered" in run(broker, "config", "set", "--group", "workers", lower, status=1).stderr
+    queue.set("martlet.share.delay.max.ms=0")
+    queue.set(lower)
     add(queue, (2, "bob"))
     acknowledge(broker, accept=take(broker, 1))
     restart(broker)
     add(queue, (3, "bob"))
     acknowledge(broker, accept=take(broker, 1))
     assert (state(queue)["scheduled"], state(queue)["dead"]) == (1, 0)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("order", ["none", "key"])
+def test_overdue_jobs_count_as_lag_however_many_they_are(broker, queue, order):
+    queue.set(f"martlet.share.order={order}", DELAYS)
+    assert offered(broker) == []
+    soon = now_ms() + 5000
+    add(queue, *((job, f"key{job}", soon + (HOUR if job == 1000 else 0)) for job in range(20_001)))
+    wait_until(lambda: now_ms() > soon)
+    wait_until(lambda: (queue.describe()["lag"], state(queue)["scheduled"]) == (20_000, 1))
 
 
 def test_many_keys_with_a_reminder_keep_their_order_and_hold_up_no_other(broker, queue):

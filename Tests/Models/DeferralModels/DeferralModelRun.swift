@@ -74,7 +74,7 @@ package struct DeferralModelRun: ModelRun {
         case 12..<42: try scan(for: any(LogScan.Purpose.allCases))
         case 42..<43: try redeliver()
         case 43..<44: records.release(heldBy: "worker", mayStillWork: true, now: now, rules: rules)
-        case 44..<45: records.refreshStartOffset()
+        case 44..<45: records.refreshReports(wall: wall)
         case 45..<57: try fetch()
         case 57..<72: try acknowledgeSome()
         case 72..<77: writeDeadLetters()
@@ -340,7 +340,7 @@ package struct DeferralModelRun: ModelRun {
         // A removed record of the `ScheduledKeys` leaves the counts when its key gets a queue again. After a compaction that
         // is at the record's time, and after a deletion as soon as there is room.
         if compactsRecords || deletesRecords && mayBeAtKeyLimit { return }
-        records.refreshStartOffset()
+        records.refreshReports(wall: wall)
         try scanToEnd()
         var value = SharePartitionValue()
         records.store(in: &value, now: now, wall: wall)

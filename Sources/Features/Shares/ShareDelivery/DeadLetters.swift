@@ -45,7 +45,7 @@ public struct DeadLetters: Sendable {
     private static let largestCopy = 32 << 20
     /// An upper bound for the bytes that a batch of one letter has beside the copy and the names of the group and the
     /// topic.
-    private static let overhead = 520 + FailureReason.maximumBytes
+    private static let overhead = 400 + FailureReason.maximumBytes
 
     private let group: Name
     private let source: TopicPartition

@@ -329,7 +329,8 @@ public struct InFlightRecords {
     /// Skips the offsets that were deleted from the log. Deferred ones among them are counted after the next scans.
     public mutating func skipDeleted(below logStartOffset: Int64) {
         if logStartOffset > keys.logStartOffset {
-            keys.logStartMoved(to: logStartOffset)
+            let redeliveryCount = keys.logStartMoved(to: logStartOffset)
+            if redeliveryCount > 0 { countDeleted(redeliveryCount) }
             schedule.recount(below: logStartOffset)
         }
         guard firstInFlightOffset < logStartOffset else { return }
@@ -339,7 +340,7 @@ public struct InFlightRecords {
         deletedCount &+= passedAfter - passedBefore
     }
 
-    /// Counts records that the log has deleted while they waited for their dead letters.
+    /// Counts records that the log has deleted while they waited for their dead letters, or for a redelivery.
     public mutating func countDeleted(_ count: Int64) {
         deletedCount &+= count
         revision += 1

@@ -52,8 +52,13 @@ extension InFlightRecords {
         }
     }
 
-    /// Asks for the scans that make `startOffset` exact. Each record that falls due may raise it, so this is for a timer.
-    public mutating func refreshStartOffset() { schedule.findStart() }
+    /// Counts the overdue records, and asks for the scans that make `startOffset` exact. Each record that falls due may change
+    /// both, so this is for a timer.
+    public mutating func refreshReports(wall: WallTime) {
+        schedule.findStart()
+        schedule.refreshCount(wall: wall)
+        keys.refreshCount(wall: wall)
+    }
 
     /// Has deferred records looked for again, if compaction has gone further. A removed one would hold up its key until its time.
     public mutating func noteCompaction(below cleanedOffset: Int64) {
@@ -237,11 +242,9 @@ extension InFlightRecords {
         if let first = keys.scheduled.first {
             report.startOffset = min(report.startOffset, first.offset)
             report.nextDueTime = min(report.nextDueTime ?? first.record.due, first.record.due)
-            if keys.scheduled.lastDueTime > wall {
-                report.scheduledCount &+= keys.scheduled.count
-            } else {
-                report.lagCount &+= keys.scheduled.count
-            }
+            let earlyCount = keys.scheduled.count(dueAfter: wall)
+            report.scheduledCount &+= earlyCount
+            report.lagCount &+= keys.scheduled.count - earlyCount
         }
         for queue in keys.queues.values {
             report.startOffset = min(report.startOffset, queue.redeliveries.first ?? .max)

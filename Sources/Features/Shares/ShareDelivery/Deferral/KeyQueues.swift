@@ -59,6 +59,9 @@ struct KeyQueues {
     /// When the first record falls due that waits only for its time.
     var nextDueTime: WallTime? { [timers.last?.record, scheduled.first?.record].compactMap(\.self).min()?.due }
 
+    /// Brings the count of the `ScheduledKeys` that are not due up to date.
+    mutating func refreshCount(wall: WallTime) { scheduled.refreshCount(wall: wall) }
+
     var hasCurrentRecords: Bool { !keysByOffset.isEmpty }
 
     /// Whether it is the turn of the record at this offset in a key.
@@ -323,9 +326,14 @@ struct KeyQueues {
     }
 
     /// Has the keys look for their records again, now that the log begins at this offset.
-    mutating func logStartMoved(to offset: Int64) {
+    ///
+    /// - Returns: how many redeliveries the log has deleted.
+    mutating func logStartMoved(to offset: Int64) -> Int64 {
         logStartOffset = offset
+        let earlierCount = redeliveryCount
+        for index in queues.values.indices { queues.values[index].redeliveries.removeAll { $0 < offset } }
         beginRecounts(below: offset)
+        return Int64(earlierCount - redeliveryCount)
     }
 
     /// Has the keys look for their records again, now that the log is compacted below this offset.

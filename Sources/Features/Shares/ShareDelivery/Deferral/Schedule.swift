@@ -27,10 +27,15 @@ struct Schedule: Equatable, Sendable {
     var startOffset: Int64? { spans.first?.offsets.lowerBound }
     var count: Int64 { spans.indices.reduce(0) { $0 + spans[$1].count } }
 
-    /// How many records are not due yet. While due records wait in large numbers, it may be too high.
+    /// How many records are not due yet. While due records wait in large numbers, it may be a little too high.
     func count(dueAfter wall: WallTime) -> Int64 {
         guard mayHaveRecords(dueBy: wall) else { return count }
         return spans.reduce(0) { $0 + $1.count(dueAfter: wall) }
+    }
+
+    /// Brings `count(dueAfter:)` up to date.
+    mutating func refreshCount(wall: WallTime) {
+        for index in spans.indices { spans[index].refreshCount(wall: wall) }
     }
 
     /// The first time after `wall` at which a span has its next record due.

@@ -45,6 +45,7 @@ struct ScheduleSpan: Equatable, Sendable {
         /// The records before `position` that are still scheduled.
         var count: Int64 = 0
         var firstOffset: Int64?
+        var dueTimes = DueTimeHistogram()
 
         /// False for a record that the scan has passed in vain, because the log has lost it.
         func hasCounted(_ record: ScheduledRecord) -> Bool { record.offset < position && found.mayContain(record) }
@@ -62,6 +63,8 @@ struct ScheduleSpan: Equatable, Sendable {
     /// No record is due after this time.
     private var lastDueTime: WallTime
     private var cached = EarliestRecords()
+    /// nil in a loaded span, until its first scan has ended.
+    private var dueTimes: DueTimeHistogram?
     private var rescan: Rescan?
     /// Whether the record at the first offset may have left. Reports would take that offset for the oldest unfinished job.
     private(set) var mayStartLater = false
@@ -71,6 +74,8 @@ struct ScheduleSpan: Equatable, Sendable {
         offsets = record.offset..<record.offset + 1
         lastDueTime = record.due
         cached.insert(record)
+        dueTimes = DueTimeHistogram()
+        dueTimes?.add(record.due)
     }
 
     var isEmpty: Bool { cached.records.isEmpty && cached.horizon == nil }
@@ -79,12 +84,21 @@ struct ScheduleSpan: Equatable, Sendable {
     /// No record is due before this time.
     var nextDueTime: WallTime { (first ?? cached.horizon)?.due ?? lastDueTime }
 
-    /// Takes records that are not in memory as not due, unless all are due.
+    /// It is exact if all due records are in memory. Otherwise it is as precise as a `DueTimeHistogram`.
     func count(dueAfter wall: WallTime) -> Int64 {
         guard lastDueTime > wall else { return 0 }
         let dueCount = cached.records.partitionPoint { $0.due > wall } - cached.records.startIndex
-        return max(count - Int64(dueCount), 0)
+        let atMost = max(count - Int64(dueCount), 0)
+        guard let dueTimes, hasUncachedRecords(dueBy: wall) else { return atMost }
+        return min(dueTimes.count, atMost)
     }
+
+    /// Brings `count(dueAfter:)` up to date.
+    mutating func refreshCount(wall: WallTime) {
+        if hasUncachedRecords(dueBy: wall) { dueTimes?.advance(to: wall) }
+    }
+
+    private func hasUncachedRecords(dueBy wall: WallTime) -> Bool { (cached.horizon?.due ?? .distantFuture) <= wall }
 
     /// With an eighth of the offsets in memory, a span is scanned about 16 times before it is empty.
     private var cacheLimit: Int {
@@ -99,6 +113,7 @@ struct ScheduleSpan: Equatable, Sendable {
         count += 1
         lastDueTime = max(lastDueTime, record.due)
         cached.insert(record)
+        dueTimes?.add(record.due)
     }
 
     mutating func sort() { cached.sort(keeping: cacheLimit) }
@@ -145,6 +160,7 @@ struct ScheduleSpan: Equatable, Sendable {
         for scanned in scan.records.prefix(while: { $0.offset < offsets.upperBound }) {
             guard let record = scheduledRecord(for: scanned) else { continue }
             progress.found.insert(record)
+            progress.dueTimes.add(record.due)
             progress.count += 1
             if progress.firstOffset == nil { progress.firstOffset = record.offset }
         }
@@ -180,6 +196,7 @@ struct ScheduleSpan: Equatable, Sendable {
 
     private mutating func finish(_ rescan: Rescan) -> Int64 {
         cached = rescan.found
+        dueTimes = rescan.dueTimes
         // Records have left the span while the scan ran.
         while let first, first <= watermark { _ = cached.popFirst() }
         if let firstOffset = rescan.firstOffset, firstOffset > offsets.lowerBound {

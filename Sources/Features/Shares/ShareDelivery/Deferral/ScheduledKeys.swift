@@ -39,7 +39,7 @@ struct ScheduledKeys {
     /// The record that is due first, and the lowest offset; nil if there is no record. During the scan they are lower bounds.
     private(set) var first: (record: ScheduledRecord, offset: Int64)?
     /// No record is due after this time.
-    private(set) var lastDueTime = WallTime(timestamp: 0)
+    private var lastDueTime = WallTime(timestamp: 0)
     /// The offsets that a new leader has not scanned yet. Until it has, nobody knows which keys are here.
     private(set) var unscanned: Range<Int64>?
 
@@ -48,6 +48,7 @@ struct ScheduledKeys {
     /// These have an entry for each key, and outdated ones for keys that were removed.
     private var byTime = Heap<Due, Void>()
     private var byOffset = Heap<Start, Void>()
+    private var dueTimes = DueTimeHistogram()
 
     /// - Parameter offset: no key has delivered a record from this offset on.
     init(startingAt offset: Int64) { watermarkStart = offset }
@@ -61,6 +62,15 @@ struct ScheduledKeys {
         guard let first else { return false }
         return record.offset >= first.offset && record > watermark
     }
+
+    /// How many records are not due yet. If some are overdue, it is as precise as a `DueTimeHistogram`.
+    func count(dueAfter wall: WallTime) -> Int64 {
+        guard let first, lastDueTime > wall else { return 0 }
+        return isScanning || first.record.due > wall ? count : dueTimes.count
+    }
+
+    /// Brings `count(dueAfter:)` up to date.
+    mutating func refreshCount(wall: WallTime) { dueTimes.advance(to: wall) }
 
     // MARK: The watermark
 
@@ -96,6 +106,7 @@ struct ScheduledKeys {
         precondition(!isScanning, "a key leaves only with all its records")
         guard let waiting = records.removeValue(forKey: key) else { return nil }
         count -= Int64(waiting.count)
+        for record in waiting { dueTimes.remove(record.due) }
         if max(byTime.count, byOffset.count) > records.count + records.count / 2 + 64 { rebuildHeaps() }
         findFirst()
         return waiting
@@ -128,11 +139,13 @@ struct ScheduledKeys {
         byTime.insert((), key: Due(record: earliest, key: key))
         byOffset.insert((), key: Start(offset: waiting[0].offset, key: key))
         lastDueTime = max(lastDueTime, latest.due)
+        for record in waiting { dueTimes.add(record.due) }
     }
 
     private mutating func rebuildHeaps() {
         byTime = Heap()
         byOffset = Heap()
+        dueTimes = DueTimeHistogram()
         if records.isEmpty { records = [:] }
         for (key, waiting) in records { index(waiting, of: key) }
     }

@@ -384,7 +384,7 @@ final class SharePartition: PartitionSubscriber {
     /// Expires waiters and silent members, and closes the partition if nothing needs it. It is called every second.
     func sweep() {
         // A download for which the cache had no room has not begun, so nothing would announce its end.
-        if awaitsDownload || records?.hasDeferredRecords == true { changeRecords { $0.refreshStartOffset() } }
+        if awaitsDownload || records?.hasDeferredRecords == true { changeRecords { $0.refreshReports(wall: wall) } }
         expireWaiters()
         contenders.removeSilentMembers(now: now)
         // The remaining members may hold more locks now.
