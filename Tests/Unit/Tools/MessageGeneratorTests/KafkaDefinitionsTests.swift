@@ -15,7 +15,10 @@ struct KafkaDefinitionsTests {
         let definitions = try KafkaDefinitionsTests.definitions(in: folder)
         let schemas = try readSchemas()
         var compared: Set<String> = []
-        let ownRecords = ["GroupKindKey", "GroupKindValue", "SharePartitionKey", "SharePartitionValue"]
+        let ownRecords = [
+            "GroupKindKey", "GroupKindValue", "SharePartitionKey", "SharePartitionValue", "GroupOwnerKey",
+            "GroupOwnerValue",
+        ]
         for schema in schemas where schema.api?.key ?? 0 < 1_000 {
             for message in schema.messages where !ownRecords.contains(message.name) {
                 if Kafka44.newVersion(ofMessage: message.name) == 0 {

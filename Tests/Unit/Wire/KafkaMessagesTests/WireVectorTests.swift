@@ -37,7 +37,8 @@ struct WireVectorTests {
         }
         let own =
             ApiKey.allCases.filter(\.isOwn).flatMap { ["\($0.name)Request", "\($0.name)Response"] } + [
-                "GroupKindKey", "GroupKindValue", "SharePartitionKey", "SharePartitionValue",
+                "GroupKindKey", "GroupKindValue", "SharePartitionKey", "SharePartitionValue", "GroupOwnerKey",
+                "GroupOwnerValue",
             ]
         let new = Codec.all.keys.filter { Kafka44.newVersion(ofMessage: $0) == 0 }
         #expect(Set(versions.keys) == Set(Codec.all.keys).subtracting(own).subtracting(new))
