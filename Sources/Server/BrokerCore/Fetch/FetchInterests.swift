@@ -50,8 +50,8 @@ struct FetchInterests {
         if let key = targets.first?.key, let first = self[key] { rotate(toBeginAt: first.position) }
         var count = 0
         for index in targets.indices {
-            let isNext = count < all.count && all[count].target.key == targets[index].key
-            let interest = isNext ? all[count] : self[targets[index].key] ?? append(targets[index], in: context)
+            let known = find(targets[index].key, expectedAt: count)
+            let interest = known ?? append(targets[index], in: context)
             interest.request(targets[index].wanted)
             let isRepeated = interest.position < count
             if isRepeated { continue }
@@ -63,6 +63,12 @@ struct FetchInterests {
             _ = remove(interest.target.key)
             interest.withdraw()
         }
+    }
+
+    /// Looks a partition up, without hashing its key if it is at the expected index.
+    private func find(_ key: FetchKey, expectedAt position: Int) -> FetchInterest? {
+        if position < all.count, all[position].target.key == key { return all[position] }
+        return self[key]
     }
 
     private mutating func rotate(toBeginAt position: Int) {

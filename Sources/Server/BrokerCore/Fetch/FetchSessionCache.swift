@@ -14,7 +14,7 @@ struct FetchSessionCache {
     static let maximumMemoryBytes = 24 << 20
     /// Each partition of the cluster raises that limit by what its two followers need. A follower without a session would name
     /// all its partitions in every request.
-    private static let memoryBytesPerPartition = 736
+    private static let memoryBytesPerPartition = 2 * FetchTarget.fixedMemoryBytes
     /// The epoch of a request that opens a session.
     static let initialEpoch: Int32 = 0
     /// The epoch of a request that has no session.

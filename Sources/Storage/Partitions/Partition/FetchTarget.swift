@@ -48,8 +48,12 @@ public struct FetchTarget: Sendable {
         self.wanted = wanted
     }
 
-    /// About what a fetch session keeps in memory for it.
-    public var memoryBytes: Int { 368 + key.name.text.utf8.count }
+    /// About what a fetch session keeps in memory for a partition, without its topic's name: a `FetchInterest`, and its
+    /// entries in the session's tables. `FetchSessionCacheTests` compares it with their sizes.
+    public static let fixedMemoryBytes = 368
+
+    /// The same with the topic's name.
+    public var memoryBytes: Int { Self.fixedMemoryBytes + key.name.text.utf8.count }
 }
 
 /// How a fetch reads.

@@ -1,3 +1,4 @@
+import Glibc
 import MartletBytes
 import MartletClocks
 import MartletKafkaProtocol
@@ -15,6 +16,23 @@ import Testing
     {
         var generator = SystemRandomNumberGenerator()
         return cache.open(usesTopicIDs: false, isPrivileged: isPrivileged, now: now, using: &generator)
+    }
+
+    @Test func theEstimateOfAPartitionCoversItsInterestAndItsEntries() throws {
+        var cache = FetchSessionCache(capacity: 1, shard: 0, shardCount: 1)
+        let opened = open(&cache, now: .distantFuture)
+        let session = try #require(opened)
+        let key = FetchKey(topicID: .zero, name: "", partition: 0, isByID: true)
+        let interest = FetchInterest(
+            FetchTarget(key: key, wanted: FetchPartition(index: 0, fetchOffset: 0, partitionMaxBytes: 0)),
+            context: session)
+        let interestBytes = withExtendedLifetime(interest) {
+            malloc_usable_size(Unmanaged.passUnretained($0).toOpaque())
+        }
+        // Its key and a reference are in a dictionary. The lists of all, of the dirty and of the subscribers have one more each.
+        let entryBytes = MemoryLayout<FetchKey>.stride + 4 * MemoryLayout<FetchInterest>.stride
+        // Half of each table may be unused.
+        #expect(interestBytes + 2 * entryBytes <= FetchTarget.fixedMemoryBytes)
     }
 
     @Test func aUserLeavesSessionsToOthersAndReplacesItsIdleOnes() {
@@ -84,7 +102,8 @@ import Testing
             #expect(fits)
             opened.append(session)
         }
-        #expect(opened.count == FetchSessionCache.maximumMemoryBytes / (1_000 * 10_368))
+        #expect(
+            opened.count == FetchSessionCache.maximumMemoryBytes / (1_000 * (10_000 + FetchTarget.fixedMemoryBytes)))
         #expect(cache.memoryBytes <= FetchSessionCache.maximumMemoryBytes)
         let first = try #require(opened.first)
         let fits = cache.update(
