@@ -41,14 +41,20 @@ struct ProducerAccounting {
     /// The users of producers that it finds are not known.
     func reconcile() {
         let isCounted = hosted.replica.isLeader && !hosted.replica.isClosed
-        let presentCount = isCounted ? hosted.log.producerCount : 0
-        guard presentCount != hosted.producerOwners.count else { return }
+        let isCurrent = isCounted ? matchesLog : hosted.producerOwners.isEmpty
+        if isCurrent { return }
         let present = isCounted ? hosted.log.producerIDs : []
         for (id, owner) in hosted.producerOwners where !present.contains(id) {
             ledger.add(-Self.bytesPerProducer, to: ChargedProducer(id: id, owner: owner))
         }
         hosted.producerOwners = hosted.producerOwners.filter { present.contains($0.key) }
         for id in present where hosted.producerOwners[id] == nil { charge(id, to: .anonymous) }
+    }
+
+    /// Equal counts are not enough: one producer may have expired, while a marker has added another.
+    private var matchesLog: Bool {
+        hosted.producerOwners.count == hosted.log.producerCount
+            && hosted.producerOwners.keys.allSatisfy { hosted.log.producer($0) != nil }
     }
 
     private func charge(_ id: Int64, to owner: StateOwner) {
