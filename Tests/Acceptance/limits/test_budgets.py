@@ -8,13 +8,13 @@ import re
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from testkit import cli, clients, group_protocol, groups, http_api, wire
+from testkit import cli, clients, group_protocol, groups, http_api, queues, wire
 from testkit.clusters import Cluster
 from testkit.hostile import MIB, Memory
 from testkit.http_api import Api
 from testkit.raw import Raw
 from testkit.record_batches import build_batch
-from testkit.secured import Secured, password_of
+from testkit.secured import AUTHORIZER, Secured, password_of
 from testkit.selection import need
 from testkit.tools import Tools
 from testkit.waiting import wait_for_value, wait_until
@@ -39,6 +39,17 @@ def broker(make_broker):
     broker = make_broker(settings=SETTINGS).start()
     clients.create_topic(broker, "t", PARTITIONS)
     return broker
+
+
+@pytest.fixture
+def secured(tmp_path):
+    """Eve floods, and Ann has to go on. Without an authorizer, the HTTP API of an open broker would have no logins."""
+    logins = AUTHORIZER | {"allow.everyone.if.no.acl.found": "true", "sasl.enabled.mechanisms": "SCRAM-SHA-512"}
+    with Secured(tmp_path, SETTINGS | logins) as broker:
+        broker.add_users("admin", "eve", "ann")
+        broker.port = broker.ports["PLAINTEXT"]
+        clients.create_topic(broker, "t", PARTITIONS)
+        yield broker
 
 
 def plain(broker):
@@ -90,6 +101,7 @@ def idempotent(client):
 
 def begin_transactions(client, name):
     """Returns the error code. librdkafka keeps asking for a refused id, and gives the last error at its timeout."""
+    # See findings/librdkafka-retries-a-refused-transactional-id.sh.
     producer = Producer(client | {"transactional.id": name + "x" * 15_000})
 
     def attempt():
@@ -213,6 +225,154 @@ def test_a_user_leaves_room_for_others(tmp_path):
         assert found and all("by client 'eve-app' (User:eve at" in each for each in found)
 
 
+def restart_and_load(broker, kind):
+    before = used(broker, kind)
+    broker.restart_after_kill()
+    wait_for_value(lambda: used(broker, kind), lambda loaded: loaded == before)
+
+
+def test_a_restart_gives_a_user_no_new_share_of_groups(secured):
+    eve, ann = (secured.client("SASL_PLAINTEXT", user) for user in ("eve", "ann"))
+    assert flood_groups(eve) == 8
+    restart_and_load(secured, "groups")
+    assert commit(eve, "another") == POLICY_VIOLATION
+    assert commit(eve, "app-0", partition=1) == 0
+    assert commit(ann, "billing") == 0
+
+
+def test_a_deleted_group_leaves_no_owner_to_its_successor(secured):
+    eve, ann = (secured.client("SASL_PLAINTEXT", user) for user in ("eve", "ann"))
+    count = flood_groups(ann)
+    secured.call("group", "delete", *(f"app-{number}" for number in range(count)), "--yes")
+    assert flood_groups(eve) == count
+    restart_and_load(secured, "groups")
+    assert (commit(eve, "another"), commit(ann, "billing")) == (POLICY_VIOLATION, 0)
+
+
+def test_a_group_that_a_transaction_has_created_keeps_its_owner(secured):
+    eve = secured.client("SASL_PLAINTEXT", "eve")
+    producer = Producer(eve | {"transactional.id": "app", "retry.backoff.ms": 10})
+    producer.init_transactions(60)
+    offsets = [TopicPartition("t", partition, 1, metadata="x" * 4_000) for partition in range(PARTITIONS)]
+    for group in ("first", "second"):
+        with contextlib.closing(Consumer(eve | {"group.id": group})) as consumer:
+            producer.begin_transaction()
+            producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata(), 60)
+            producer.commit_transaction(60)
+            assert consumer.committed([TopicPartition("t", 0)], 60)[0].offset == 1
+    restart_and_load(secured, "groups")
+    assert commit(eve, "another") == POLICY_VIOLATION
+
+
+def test_a_restart_gives_a_user_no_new_share_of_transactional_ids(secured):
+    eve, ann = (secured.client("SASL_PLAINTEXT", user) for user in ("eve", "ann"))
+    assert flood(lambda number: {begin_transactions(eve, f"app-{number}")}) == 4
+    restart_and_load(secured, "transactions")
+    assert begin_transactions(eve, "another") == POLICY_VIOLATION
+    assert begin_transactions(eve, "app-0") == 0
+    assert begin_transactions(ann, "billing") == 0
+
+
+def finish_jobs(broker, user, group, topic):
+    """Takes jobs once as an HTTP worker, accepts them, and returns their values."""
+    api = Api(broker).basic(user, password_of(user))
+    jobs = api.post(f"/topics/{topic}/jobs", group=group, limit=100, waitMs=200)["records"]
+    if jobs:
+        api.post(f"/topics/{topic}/acknowledgements", accept=http_api.column(jobs, "receipt"))
+    return http_api.column(jobs, "value")
+
+
+def test_a_group_that_an_http_worker_creates_counts_against_its_user(secured):
+    eve, ann = (secured.client("SASL_PLAINTEXT", user) for user in ("eve", "ann"))
+    clients.create_topic(secured, "jobs", 13)
+    http_api.send(Producer(ann), "jobs", [{"value": "job", "partition": partition} for partition in range(13)])
+    secured.call("config", "set", "--group", "mailers", "share.auto.offset.reset=earliest")
+    flood_groups(eve)
+    finished = []
+    wait_until(lambda: finished.extend(finish_jobs(secured, "ann", "mailers", "jobs")) or len(finished) == 13)
+    restart_and_load(secured, "groups")
+    # If the queue had lost its owner, Ann would have room for three groups.
+    assert flood_groups(ann, "billing") == 1
+
+
+def add_reminders(broker, topic, count):
+    """Writes reminders for different keys, and behind them a job that is due."""
+    clients.create_topic(broker, topic, 1)
+    headers = [(queues.DELIVER_AT, str(queues.now_ms() + 3_600_000))]
+    reminders = [{"key": f"key-{number}", "value": "later", "headers": headers} for number in range(count)]
+    producer = Producer(plain(broker) | {"queue.buffering.max.messages": count + 1})
+    http_api.send(producer, topic, [*reminders, {"key": "last", "value": "now"}])
+
+
+def make_ordered(broker, group):
+    settings = queues.ORDERED, "martlet.share.delay.max.ms=7200000", "share.auto.offset.reset=earliest"
+    cli.call(broker, "config", "set", "--group", group, *settings)
+
+
+def await_due_job(broker, user, group, topic):
+    assert wait_for_value(lambda: finish_jobs(broker, user, group, topic), bool) == ["now"]
+
+
+def share_state(broker, group):
+    described = cli.run(broker, "group", "describe", group, "--json")
+    rows = json.loads(described.stdout)["partitions"] if described.returncode == 0 else []
+    return (rows and rows[0].get("share")) or {}
+
+
+def await_full_budget(broker, user, group, topic):
+    def problem():
+        assert finish_jobs(broker, user, group, topic) == []
+        return share_state(broker, group).get("deliveryProblem")
+
+    assert "its budget for queues" in wait_for_value(problem, bool)
+
+
+def test_the_keys_of_a_users_queues_leave_room_for_others(secured):
+    budget = 4_000_000
+    set_budget(secured, budget)
+    add_reminders(secured, "many", 20_000)
+    add_reminders(secured, "few", 1_000)
+    of_eve = [f"eve-{number}" for number in range(4)]
+    for group in [*of_eve, "ann"]:
+        make_ordered(secured, group)
+    for group in of_eve:
+        await_full_budget(secured, "eve", group, "many")
+    secured.restart_after_kill()
+    for group in of_eve:
+        await_full_budget(secured, "eve", group, "many")
+    assert budget / 2 < used(secured, "queues") < budget * 3 / 4
+    assert "its budget for queues" in cli.findings(secured.run("doctor").stdout)["queue.waiting"]
+    await_due_job(secured, "ann", "ann", "few")
+
+    set_budget(secured, 10 * budget)
+    for group in of_eve:
+        await_due_job(secured, "eve", group, "many")
+        assert share_state(secured, group)["scheduled"] == 20_000
+    secured.call("topic", "delete", "many", "few", "--yes")
+    wait_until(lambda: used(secured, "queues") == 0)
+
+
+def test_ordered_queues_keep_their_keys_and_go_on_beyond_the_budget(secured):
+    set_budget(secured, 4_000_000)
+    add_reminders(secured, "reminders", 2_000)
+    add_reminders(secured, "jobs", 0)
+    for name in ("reminders", "jobs"):
+        make_ordered(secured, name)
+        await_due_job(secured, "ann", name, name)
+    set_budget(secured, 1)
+    secured.restart_after_kill()
+    wait_until(
+        lambda: finish_jobs(secured, "ann", "reminders", "reminders") == [] and used(secured, "queues") > 300_000
+    )
+    assert share_state(secured, "reminders")["scheduled"] == 2_000
+
+    values = [f"job-{number:03}" for number in range(500)]
+    http_api.send(Producer(plain(secured)), "jobs", [{"key": value, "value": value} for value in values])
+    finished = []
+    wait_until(lambda: finished.extend(finish_jobs(secured, "ann", "jobs", "jobs")) or len(finished) >= len(values))
+    assert sorted(finished) == values
+
+
 def test_a_user_leaves_share_sessions_to_others(tmp_path):
     settings = SETTINGS | {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512", "martlet.sasl.plain.without.tls": "true"}
     with Secured(tmp_path, settings | {"group.share.max.share.sessions": 8, "group.share.max.size": 8}) as broker:
@@ -286,3 +446,20 @@ def test_50_000_groups_fit_the_default_and_take_no_more_than_they_are_charged(ma
     with Memory(broker, "50,000 groups with ten offsets") as memory:
         assert asyncio.run(commit_all()) == [{0}]
     assert memory.growth < used(broker, "groups") < 224 * MIB
+
+
+@pytest.mark.nightly
+def test_a_million_reminders_fit_the_default_and_ten_such_queues_stay_within_it(make_broker):
+    broker = make_broker(settings=http_api.SETTINGS).start()
+    add_reminders(broker, "reminders", 1_000_000)
+    names = [f"queue-{number}" for number in range(10)]
+    for group in names:
+        make_ordered(broker, group)
+    with Memory(broker, "ten ordered queues with a million reminders") as memory:
+        for group in names[:2]:
+            await_due_job(broker, "ann", group, "reminders")
+        for group in names[2:]:
+            await_full_budget(broker, "ann", group, "reminders")
+    assert used(broker, "queues") < 448 * MIB
+    # The scans of the log take memory too, and a dictionary may have just doubled its size.
+    assert memory.growth < 1.5 * 448 * MIB

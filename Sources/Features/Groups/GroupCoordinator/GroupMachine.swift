@@ -83,7 +83,7 @@ public struct GroupMachine: CoordinatorMachine {
         let bytesBefore = store.ledger.byteCount
         route(refusal.map(GroupOperation.refused) ?? command, from: token, effects: &effects)
         if store.ledger.byteCount > bytesBefore, let (group, owner) = command.charge {
-            store.ledger.assign(group, to: owner)
+            store.assign(group, to: owner, effects: &effects)
         }
     }
 
@@ -176,6 +176,8 @@ public struct GroupMachine: CoordinatorMachine {
         switch note {
         case .classicGroup(let group, let written):
             classicRebalancer.writeEnded(groupID: group, write: written, failure: failure, effects: &effects)
+        case .ownerAssigned(let group):
+            if failure == nil { store.storeOwner(of: group, effects: &effects) }
         }
     }
 
@@ -186,6 +188,7 @@ public struct GroupMachine: CoordinatorMachine {
         // offsets still belong to a group.
         for name in store.offsets.groups.keys where store.groups[name] == nil { store.groups.found(name, in: .loaded) }
         store.deleteOrphanedLagHistories(&effects)
+        store.deleteOrphanedOwners(&effects)
         for (name, group) in store.groups.current {
             switch group {
             case .classic(let group): classicMembers.loaded(groupID: name, group: group, effects: &effects)
@@ -337,4 +340,6 @@ public enum GroupTimer: Hashable, Sendable {
 
 public enum GroupNote {
     case classicGroup(Name, ClassicWrite)
+    /// A group has got an owner, which is not stored yet.
+    case ownerAssigned(Name)
 }

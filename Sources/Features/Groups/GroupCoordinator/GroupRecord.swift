@@ -20,6 +20,7 @@ public enum GroupRecord: CoordinatorRecord {
     case kind(Name, GroupKindValue?)
     case sharePartition(Name, TopicIDPartition, SharePartitionValue?)
     case lagChunk(LagChunkKey, LagChunk?)
+    case owner(Name, GroupOwnerValue?)
 
     // MARK: Writing
 
@@ -65,6 +66,8 @@ public enum GroupRecord: CoordinatorRecord {
             let key = ConsumerGroupRegularExpressionKey(groupId: group.text, regularExpression: pattern.text)
             return try pair(key: key, value: value, version: 0)
         case .lagChunk(let key, let chunk): return (try key.encoded(), try chunk?.encoded())
+        case .owner(let group, let value):
+            return try pair(key: GroupOwnerKey(groupId: group.text), value: value, version: 0)
         }
     }
 
@@ -111,6 +114,8 @@ public enum GroupRecord: CoordinatorRecord {
             let key = try SharePartitionKey(from: &key, version: 0)
             return .sharePartition(
                 Name(key.groupId), TopicIDPartition(topicID: key.topicId, partition: key.partition), try read(value))
+        case GroupOwnerKey.recordType:
+            return .owner(Name(try GroupOwnerKey(from: &key, version: 0).groupId), try read(value))
         case LagChunkKey.recordType:
             let key = try LagChunkKey(from: &key)
             guard var value else { return .lagChunk(key, nil) }
@@ -138,4 +143,5 @@ extension ConsumerGroupTargetAssignmentMemberKey: GroupKeyMessage {}
 extension ConsumerGroupCurrentMemberAssignmentKey: GroupKeyMessage {}
 extension ConsumerGroupRegularExpressionKey: GroupKeyMessage {}
 extension GroupKindKey: GroupKeyMessage {}
+extension GroupOwnerKey: GroupKeyMessage {}
 extension SharePartitionKey: GroupKeyMessage {}

@@ -102,6 +102,7 @@ final class GroupStore {
     /// Removes an empty group and its records.
     func remove(groupID name: Name, group: Group, effects: inout Effects<GroupMachine>) {
         deleteLagHistory(of: name, effects: &effects)
+        deleteOwner(of: name, effects: &effects)
         switch group {
         case .classic:
             effects.write(.classicGroup(name, nil))
@@ -158,6 +159,8 @@ final class GroupStore {
         case .sharePartition(let group, let partition, let value):
             shares.set(value, group: group, partition: partition, in: version)
         case .lagChunk(let key, let chunk): applyLagChunk(chunk, of: key.group, in: version)
+        case .owner(let group, let value):
+            groups.setOwner(of: group, to: value.map { StateOwner(fingerprint: $0.owner) }, in: version)
         case .kind, .consumerGroup, .consumerPartitions, .consumerMember, .consumerTarget, .consumerTargetMember,
             .consumerCurrent, .consumerPattern:
             applyModern(record, in: version)
@@ -217,7 +220,7 @@ extension GroupRecord {
         case .classicGroup(let group, _), .consumerGroup(let group, _), .consumerPartitions(let group),
             .consumerMember(let group, _, _), .consumerTarget(let group, _), .consumerTargetMember(let group, _, _),
             .consumerCurrent(let group, _, _), .consumerPattern(let group, _, _), .kind(let group, _),
-            .sharePartition(let group, _, _):
+            .sharePartition(let group, _, _), .owner(let group, _):
             group
         }
     }
@@ -231,6 +234,7 @@ extension GroupRecord {
         case .kind(_, let value): value == nil
         case .sharePartition(_, _, let value): value == nil
         case .lagChunk(_, let chunk): chunk == nil
+        case .owner(_, let value): value == nil
         case .consumerPartitions: true
         case .consumerMember(_, _, let value): value == nil
         case .consumerTarget(_, let value): value == nil

@@ -6,11 +6,17 @@ import MartletQuotas
 /// committed.
 struct GroupTable {
     private var groups = RevertibleDictionary<Name, Group>()
+    /// The stored owners. While the log is loaded, one may come before its group.
+    private(set) var owners = RevertibleDictionary<Name, StateOwner>()
+    private let ledger: GroupLedger
     private let tally: GroupTally
     /// Groups that their first offset has created, and of which nothing else is stored.
     private var founded = UndoJournal<(name: Name, group: ClassicGroup)>()
 
-    init(ledger: GroupLedger) { tally = GroupTally(ledger: ledger) }
+    init(ledger: GroupLedger) {
+        self.ledger = ledger
+        tally = GroupTally(ledger: ledger)
+    }
 
     var current: [Name: Group] { groups.current }
     var stateCounts: GroupCounts { tally.counts }
@@ -20,6 +26,17 @@ struct GroupTable {
     mutating func set(_ name: Name, to group: Group?, in version: StateVersion) {
         let previous = groups.set(name, group, in: version)
         tally.replace(previous, by: group, named: name)
+        if previous == nil { chargeOwner(of: name) }
+    }
+
+    mutating func setOwner(of name: Name, to owner: StateOwner?, in version: StateVersion) {
+        owners.set(name, owner, in: version)
+        chargeOwner(of: name)
+    }
+
+    /// The ledger forgets an owner with its group, also if the group is gone only during a change of its protocol.
+    private func chargeOwner(of name: Name) {
+        if let owner = owners[name] { ledger.assign(name, to: owner) }
     }
 
     /// Creates a group that only stores offsets. If the write of its first offset fails, the group is removed, unless a
@@ -32,6 +49,7 @@ struct GroupTable {
 
     mutating func commit(upTo version: StateVersion) {
         groups.commit(upTo: version)
+        owners.commit(upTo: version)
         founded.commit(upTo: version)
     }
 
@@ -51,6 +69,8 @@ struct GroupTable {
             // Another group may have the name by now.
             if case .classic(let current)? = groups[name], current === group { set(name, to: nil, in: .loaded) }
         }
+        owners.revert(to: version)
+        for name in names { chargeOwner(of: name) }
         return (names, undone.filter { $0.tally == nil })
     }
 }

@@ -107,9 +107,9 @@ package final class ShareGroupService: ShardService {
 
     /// Calls the coordinator of a group, which has to be on this broker.
     ///
-    /// - Parameter owner: as in `GroupClient`. A partition's leader does not know the user.
+    /// - Parameter owner: as in `GroupClient`.
     func callCoordinator(
-        of group: String, with command: ShareStateCommand, owner: StateOwner? = .anonymous,
+        of group: String, with command: ShareStateCommand, owner: StateOwner? = nil,
         completion: @escaping (Result<ShareStates, ControllerError>) -> Void
     ) {
         groups.call(group, .shareState(Name(group), command, owner: owner)) { outcome in

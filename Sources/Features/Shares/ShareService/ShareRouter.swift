@@ -6,6 +6,7 @@ import MartletGroupCoordinator
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 
 /// The operations of the API ShareState.
@@ -165,7 +166,7 @@ extension ShareGroupService {
         } else {
             command = .claim(partition, state, creating: operation.requiresPosition ? .nothing : .position)
         }
-        callCoordinator(of: operation.groupId, with: command) { outcome in
+        callCoordinator(of: operation.groupId, with: command, owner: StateOwner(fingerprint: state.owner)) { outcome in
             switch outcome {
             case .success(let states): completion(ShareStateResult(state: states[partition]))
             case .failure(let error): completion(ShareStateResult(errorCode: error.code))

@@ -1,6 +1,7 @@
 import MartletBugInjection
 import MartletClocks
 public import MartletCoordination
+import MartletQuotas
 
 /// The states that are stored, with their numbers in Kafka's records.
 public enum TransactionState: Int8, Sendable, CaseIterable {
@@ -80,6 +81,8 @@ public struct Transaction: Sendable, Equatable {
     public internal(set) var version = TransactionVersion.one
     /// From this epoch on, the producer has aborted no transaction; nil if that is not known.
     var firstEpochWithoutAbort: Int16?
+    /// The user against whose budget the id counts: the first one with a login who has changed it.
+    var owner = StateOwner.anonymous
 
     var areEpochsExhausted: Bool { producer.epoch >= Transaction.lastEpoch }
 

@@ -66,8 +66,8 @@ public struct TransactionMachine: CoordinatorMachine {
             guard fitsBudget(transaction, after: command) else {
                 return effects.reply(token, .refused(.policyViolation))
             }
+            transaction.owner = transactions.ledger.owner(of: command.id) ?? command.owner
             change(command.id, to: transaction, &effects)
-            transactions.ledger.assign(command.id, to: command.owner)
             if case .initialize(nil, _, let client) = command.action, transaction.state == .prepareAbort {
                 effects.note(.fenced(command.id, transaction, by: client))
             }

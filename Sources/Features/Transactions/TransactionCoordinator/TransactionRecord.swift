@@ -2,6 +2,7 @@ public import MartletBytes
 public import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletQuotas
 
 /// A record of `__transaction_state`, in Kafka's format.
 public struct TransactionRecord: CoordinatorRecord {
@@ -48,6 +49,7 @@ extension TransactionLogValue {
         firstEpochWithoutAbort = transaction.firstEpochWithoutAbort ?? -1
         clientId = transaction.client.id
         clientHost = transaction.client.host
+        owner = transaction.owner.fingerprint
     }
 }
 
@@ -69,6 +71,7 @@ extension Transaction {
             startTime: max(value.transactionStartTimestampMs, -1),
             updateTime: max(value.transactionLastUpdateTimestampMs, -1),
             version: value.clientTransactionVersion >= 2 ? .two : .one,
-            firstEpochWithoutAbort: value.firstEpochWithoutAbort < 0 ? nil : value.firstEpochWithoutAbort)
+            firstEpochWithoutAbort: value.firstEpochWithoutAbort < 0 ? nil : value.firstEpochWithoutAbort,
+            owner: StateOwner(fingerprint: value.owner))
     }
 }

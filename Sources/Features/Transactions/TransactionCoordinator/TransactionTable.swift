@@ -34,6 +34,7 @@ public struct TransactionTable: Sequence {
 
     private mutating func changed(_ id: Name, from old: Transaction?, to new: Transaction?) {
         ledger.add(TransactionTable.size(id, new) - TransactionTable.size(id, old), to: id)
+        if let new { ledger.assign(id, to: new.owner) }
         if new?.state.isOpen == true { open.insert(id) } else { open.remove(id) }
     }
 

@@ -52,11 +52,23 @@ public final class StateBudget: Sendable {
 
     /// Whether a further amount fits into a user's share, which is three quarters of what is available. Clients without
     /// a login may use the whole budget.
-    public func hasRoom(for amount: Int, of owner: StateOwner) -> Bool {
+    public func hasRoom(for amount: Int, of owner: StateOwner) -> Bool { amount <= room(of: owner) }
+
+    /// The size up to which an item that is counted with `size` may grow, by the rule of `StateLedger.admits`. It is below
+    /// `size` if the item is too large already.
+    public func largestSize(ofItemWith size: Int, of owner: StateOwner) -> Int {
+        let growthWhileAmple = limit / 2 - used
+        // Growth lowers the room by as much as it raises the size.
+        let growthWhileItFitsTwice = (room(of: owner) - size) / 2
+        return size + max(growthWhileAmple, growthWhileItFitsTwice)
+    }
+
+    /// The unused part of a user's share. It is negative if the user holds more.
+    private func room(of owner: StateOwner) -> Int {
         let held = held(by: owner)
         let available = available(besides: held)
         let share = owner == .anonymous ? available : available - available / 4
-        return held + amount <= share
+        return share - held
     }
 
     /// Clients without a login cannot be told from others, so all state counts as theirs.
@@ -72,8 +84,9 @@ public final class StateBudget: Sendable {
     }
 
     private static func counterIndexes(of owner: StateOwner) -> (first: Int, second: Int) {
-        let low = Int(owner.fingerprint & 0xFFFF)
-        let high = Int(owner.fingerprint >> 16)
+        let bits = UInt32(bitPattern: owner.fingerprint)
+        let low = Int(bits & 0xFFFF)
+        let high = Int(bits >> 16)
         return (low % countersPerRow, countersPerRow + high % countersPerRow)
     }
 }

@@ -7,6 +7,8 @@ public enum StateKind: String, CaseIterable, Sendable {
     case producers
     /// Transactional ids with the partitions of their transactions.
     case transactions
+    /// The keys that the leaders of partitions keep for ordered share groups.
+    case queues
 
     /// What a client and an operator are told of a request that the budget has refused.
     public var refusalMessage: String {
@@ -19,12 +21,14 @@ public struct StateBudgets: Sendable {
     public let groups: StateBudget
     public let producers: StateBudget
     public let transactions: StateBudget
+    public let queues: StateBudget
 
     /// - Parameter limit: the bytes of each budget.
     public init(limit: Int) {
         groups = StateBudget(limit: limit)
         producers = StateBudget(limit: limit)
         transactions = StateBudget(limit: limit)
+        queues = StateBudget(limit: limit)
     }
 
     public subscript(kind: StateKind) -> StateBudget {
@@ -32,6 +36,7 @@ public struct StateBudgets: Sendable {
         case .groups: groups
         case .producers: producers
         case .transactions: transactions
+        case .queues: queues
         }
     }
 

@@ -40,6 +40,12 @@ public final class StateLedger<Key: Hashable> {
         budget.add(bytes, for: item.owner)
     }
 
+    /// The user against whom an item counts; nil if it has no owner, or does not exist.
+    public func owner(of key: Key) -> StateOwner? {
+        guard let owner = items[key]?.owner, owner != .anonymous else { return nil }
+        return owner
+    }
+
     /// Makes a user the owner of an item that exists and has none.
     public func assign(_ key: Key, to owner: StateOwner) {
         guard owner != .anonymous, let item = items[key], item.owner == .anonymous else { return }

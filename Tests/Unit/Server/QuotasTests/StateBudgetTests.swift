@@ -64,6 +64,22 @@ import Testing
         #expect(flood(ledger, as: eve).count == 80)
     }
 
+    @Test(arguments: [0, 700, 1_000])
+    func theLargestSizeOfAnItemIsWhereALedgerStopsIt(heldBesides: Int) {
+        let ledger = StateLedger<Int>(budget: budget)
+        budget.add(heldBesides, for: eve)
+        ledger.add(10, to: 0)
+        ledger.assign(0, to: eve)
+        let largest = budget.largestSize(ofItemWith: 10, of: eve)
+        while ledger.admits(0, for: eve) { ledger.add(1, to: 0) }
+        #expect((largest...largest + 1).contains(ledger.byteCount))
+    }
+
+    @Test func storedFingerprintsKeepTheirMeaning() {
+        #expect(ann.fingerprint == 1_908_454_193)
+        #expect(StateOwner(Principal.anonymous).fingerprint == 0)
+    }
+
     @Test func anItemThatIsGoneIsNewAgain() {
         let ledger = StateLedger<Int>(budget: budget)
         flood(ledger, as: eve)

@@ -204,7 +204,7 @@ struct ModernGroup: Sendable, Equatable {
             membershipBytes += (resolved?.topics.byteCount ?? 0) - (patterns[pattern]?.topics.byteCount ?? 0)
             patterns[pattern] = resolved
         case .consumerPartitions: hasPartitionsRecord = true
-        case .consumerGroup(_, nil), .offset, .classicGroup, .sharePartition, .lagChunk: break
+        case .consumerGroup(_, nil), .offset, .classicGroup, .sharePartition, .lagChunk, .owner: break
         }
     }
 }

@@ -5,6 +5,7 @@ import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletQuotas
 
 /// A command about the delivery states of one share group.
 public enum ShareStateCommand: Sendable {
@@ -130,7 +131,8 @@ struct ShareStateManager {
 
     /// Gives the state a new fencing token, and returns it.
     ///
-    /// - Parameter proposed: has the claimant's leader epoch, and the start position in case there is no state yet.
+    /// - Parameter proposed: has the claimant's leader epoch, the start position in case there is no state yet, and the
+    ///   worker's user in case the group has no owner.
     private func claim(
         _ partition: TopicIDPartition, proposed: SharePartitionValue, effects: inout Effects<GroupMachine>
     ) throws(MemberRefusal) -> SharePartitionValue {
@@ -151,6 +153,7 @@ struct ShareStateManager {
         value.claim = effects.makeID()
         value.sequence = 0
         value.leaderEpoch = proposed.leaderEpoch
+        value.owner = store.ledger.owner(of: group)?.fingerprint ?? proposed.owner
         if states[partition] == nil { deletePredecessors(of: partition.topicID, effects: &effects) }
         set(partition, to: value, effects: &effects)
         return value

@@ -17,6 +17,15 @@ extension InFlightRecords {
     /// Whether a record waits for its time or for its key.
     public var hasDeferredRecords: Bool { !schedule.isEmpty || !keys.isEmpty }
 
+    /// An estimate of the keys' memory in bytes. It includes the scheduled keys that a new leader is still looking for.
+    public var keyBytes: Int {
+        let bytesPerQueue = 320
+        let bytesPerScheduledRecord = 150
+        // A damaged state may have any count.
+        let scheduledCount = Int(Int32(clamping: keys.scheduled.count))
+        return keys.queues.count * bytesPerQueue + scheduledCount * bytesPerScheduledRecord
+    }
+
     /// When the first scheduled record is due. The time has passed if that record waits for room among the admitted.
     public var firstDueTime: WallTime? { nextDueTime(after: .distantPast) }
 
@@ -160,7 +169,7 @@ extension InFlightRecords {
     private mutating func reach(_ record: ScannedRecord, _ admission: inout Admission) -> Bool {
         let entry = KeyQueue.Entry(offset: record.offset, time: deferralRules.delays.deliveryTime(of: record))
         if deferralRules.isOrdered, let key = record.key {
-            guard keys.hasRoom(for: key) else { return false }
+            guard keys.hasRoom(for: key), keyBytes < maximumKeyBytes else { return false }
             keys.append(entry, to: key)
             admitNextRecordsOfKeys(&admission)
             return true
@@ -228,6 +237,9 @@ extension InFlightRecords {
         }
         if keys.scheduled.isFull {
             return "\(keys.scheduled.count) records with a key are scheduled, which is the limit"
+        }
+        if deferralRules.isOrdered, keyBytes >= maximumKeyBytes {
+            return "the group's user or the broker has used up its budget for queues (martlet.state.max.bytes)"
         }
         return hasRoomForRange ? nil : "\(ranges.count) ranges of records are dead or retrying, which is the limit"
     }

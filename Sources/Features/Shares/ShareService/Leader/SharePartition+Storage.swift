@@ -1,11 +1,13 @@
 import MartletBrokerCore
 import MartletBytes
 import MartletConfiguration
+import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLogStorage
 import MartletLogging
 import MartletPartitions
+import MartletQuotas
 import MartletReplication
 import MartletRuntime
 import MartletShareDelivery
@@ -110,9 +112,12 @@ extension SharePartition {
         let history = ShareLogHistory(of: leaderLog, below: startOffset)
         var proposed = SharePartitionValue(startingAt: startOffset, logHistory: history)
         proposed.leaderEpoch = leaderLog.leaderEpoch.rawValue
+        if let lastWorker { proposed.owner = StateOwner(lastWorker.principal).fingerprint }
         environment.router.claim(hosted.key, of: group, proposing: proposed, creating: creation) { [self] result in
+            let claimed = result.state
+            if let claimed { keyAccounting.assign(to: StateOwner(fingerprint: claimed.owner)) }
             let effects = storage.claimEnded(
-                with: result.state, error: result.errorCode, log: leaderLog, now: now, wall: wall)
+                with: claimed, error: result.errorCode, log: leaderLog, now: now, wall: wall)
             perform(effects)
         }
     }

@@ -9,6 +9,7 @@ import MartletLogStorage
 import MartletLogging
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletReplication
 import MartletRuntime
 import MartletShareDelivery
@@ -34,6 +35,7 @@ final class SharePartition: PartitionSubscriber {
     /// The deliveries, while `storage` is in the state `claimed`.
     private(set) var records: InFlightRecords?
     var storage = Storage()
+    var keyAccounting: KeyAccounting
     var subscriberIndex = 0
     /// How many fetches of workers without a session have come.
     private(set) var sessionlessFetchCount = 0
@@ -58,6 +60,7 @@ final class SharePartition: PartitionSubscriber {
         self.hosted = hosted
         self.environment = environment
         rules = environment.settings.rules(of: group)
+        keyAccounting = KeyAccounting(budget: environment.view.context.budgets.queues)
         hosted.replica.consumers.subscribe(self)
     }
 
@@ -242,6 +245,7 @@ final class SharePartition: PartitionSubscriber {
         // They are moved out and back, since a second reference would make the change copy all ranges.
         guard var changed = records.take() else { return }
         change(&changed)
+        keyAccounting.resize(to: changed.keyBytes)
         records = consume changed
     }
 
@@ -269,6 +273,7 @@ final class SharePartition: PartitionSubscriber {
         let deferralRules = deferralRules
         changeRecordsQuietly { records in
             records.adopt(deferralRules)
+            if deferralRules.isOrdered { records.maximumKeyBytes = keyAccounting.maximumBytes }
             records.noteCompaction(below: hosted.log.cleanedOffset)
             var hasFinishedRecords = true
             while hasFinishedRecords {
@@ -358,6 +363,7 @@ final class SharePartition: PartitionSubscriber {
 
     func endDeliveries() {
         records = nil
+        keyAccounting.resize(to: 0)
         hosted.replica.consumers.unsubscribe(self)
         if let timer = timer.take() { environment.loop.cancel(timer.token) }
         wakeAllFetches()

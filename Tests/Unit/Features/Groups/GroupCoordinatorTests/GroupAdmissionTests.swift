@@ -41,6 +41,33 @@ import Testing
         #expect(bench.machine.store.groups["h"] == nil)
     }
 
+    @Test func anOwnerLastsAsLongAsItsGroup() throws {
+        let ann = StateOwner(fingerprint: 7)
+        var ofAnn = client
+        ofAnn.owner = ann
+        let member = ConsumerClient(bench, "a")
+        try bench.call(.consumerGroupHeartbeat(member.joinRequest(["t"]), ofAnn))
+        try bench.call(.consumerGroupHeartbeat(member.request { $0.memberEpoch = -1 }, ofAnn))
+        try bench.failOver()
+        #expect(bench.machine.store.ledger.owner(of: "g") == ann)
+
+        _ = try bench.askInVain(.deleteGroup("g"))
+        #expect(bench.machine.store.ledger.owner(of: "g") == ann)
+
+        try ClassicClient(bench, ["t"]).join()
+        #expect(bench.classicGroup("g") != nil)
+        #expect(bench.machine.store.ledger.owner(of: "g") == ann)
+    }
+
+    @Test func theOwnerOfAGroupThatWasNeverStoredIsDeleted() throws {
+        var ofAnn = client
+        ofAnn.owner = StateOwner(fingerprint: 7)
+        try bench.call(.joinGroup(ClassicClient(bench, ["t"]).joinRequest, ofAnn))
+        #expect(bench.reloaded().machine.store.groups.owners["g"] == ofAnn.owner)
+        try bench.failOver()
+        #expect(bench.reloaded().machine.store.groups.owners["g"] == nil)
+    }
+
     @Test func aMirrorIsNeverRefused() {
         bench.budget.limit = 1
         let mirror = GroupClient(version: 9, clientID: "mirror", host: "", owner: nil)

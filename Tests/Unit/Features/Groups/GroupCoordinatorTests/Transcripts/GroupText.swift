@@ -126,6 +126,7 @@ enum GroupText {
         case .consumerGroup(let group, let value): stored("consumer-group \(group)", value)
         case .kind(let group, let value): stored("kind \(group)", value)
         case .sharePartition(let group, let partition, let value): stored("share \(group) \(partition)", value)
+        case .owner(let group, let value): stored("owner \(group)", value)
         case .lagChunk: TranscriptRecord("lag-chunk", nil)
         case .consumerPartitions(let group): TranscriptRecord("consumer-partitions \(group)", nil)
         case .consumerMember(let group, let member, let value): stored("member \(group)/\(member)", value)
