@@ -51,7 +51,8 @@ public final class ConnectionAttempt {
         self.socket = nil
         self.completion = nil
         do throws(SystemError) {
-            let connection = try eventLoop.open(socket.descriptor, peer: address, options: options, key: socket.key)
+            let connection = try eventLoop.openConnection(
+                socket.descriptor, peer: address, options: options, key: socket.key)
             eventLoop.admit(connection) { completion(.success($0)) }
         } catch {
             preconditionFailure("a socket that is in the poll was refused: \(error)")

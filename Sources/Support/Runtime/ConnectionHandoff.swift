@@ -97,9 +97,10 @@ extension EventLoop {
         let connection: Connection
         do throws(SystemError) {
             if let transport = socket.detached?.transport {
-                connection = try attach(socket.descriptor, peer: handoff.peer, options: options, transport: transport)
+                connection = try registerConnection(
+                    socket.descriptor, peer: handoff.peer, options: options, transport: transport)
             } else {
-                connection = try open(socket.descriptor, peer: handoff.peer, options: options)
+                connection = try openConnection(socket.descriptor, peer: handoff.peer, options: options)
             }
         } catch {
             socket.close()

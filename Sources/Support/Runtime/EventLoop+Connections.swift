@@ -3,18 +3,19 @@ extension EventLoop {
     public var connectionCount: Int { connections.count }
 
     /// Takes over a new socket and makes a connection of it.
-    func open(
+    func openConnection(
         _ descriptor: Int32, peer: SocketAddress, options: ConnectionOptions, key: SlotKey? = nil
     ) throws(SystemError) -> Connection {
         Socket.prepareConnection(descriptor)
         let transport: Transport = options.secureTransport.map { .secure($0(descriptor)) } ?? .withoutLayer
-        let connection = try attach(descriptor, peer: peer, options: options, transport: transport, key: key)
+        let connection = try registerConnection(
+            descriptor, peer: peer, options: options, transport: transport, key: key)
         statistics.connectionsOpened += 1
         return connection
     }
 
     /// Makes a connection of a socket that is prepared, and watches it.
-    func attach(
+    func registerConnection(
         _ descriptor: Int32, peer: SocketAddress, options: ConnectionOptions, transport: Transport, key: SlotKey? = nil
     ) throws(SystemError) -> Connection {
         let local = Socket.localAddress(descriptor) ?? SocketAddress.unspecified

@@ -79,7 +79,7 @@ public final class Listener {
         case .handoffs(let hand): hand(ConnectionHandoff(descriptor: accepted, peer: peer))
         case .connections(let options, let accept):
             do throws(SystemError) {
-                eventLoop.admit(try eventLoop.open(accepted, peer: peer, options: options), accept)
+                eventLoop.admit(try eventLoop.openConnection(accepted, peer: peer, options: options), accept)
             } catch {
                 Socket.close(accepted)
                 eventLoop.onEvent?(.acceptFailed(localAddress, error))
