@@ -129,3 +129,26 @@ def test_new_partitions_wait_for_an_ordered_group_of_the_target(source, target):
     wait_until(lambda: "has 2 partitions at the source, but 1 here" in problem(target))
     call(target, "config", "set", "--group", "workers", "martlet.share.order=none")
     wait_until(lambda: len(start_offsets(target)) == 2)
+
+
+@nightly
+def test_a_share_group_without_settings_keeps_its_name(source, target):
+    call(source, *CREATE, "--config", "martlet.share.delay.ms=1d")
+    call(target, "topic", "create", "own")
+    call(target, "group", "reset-offsets", "workers", "--type", "share", "--topic", "own", "--to-earliest", "--execute")
+    before = settings(target)
+    run(target, "mirror", "create", "--name", "m", "--from", source.address, "jobs")
+    wait_until(lambda: "it reads other topics here" in problem(target))
+    assert settings(target) == before
+
+
+@nightly
+def test_a_dead_job_that_came_again_after_the_promotion_is_not_redriven(source, target):
+    queue = queues.Queue(source)
+    queue.add(range(2))
+    acknowledge(source, reject=take(source, 2)[1:])
+    wait_until(queue.letters)
+    mirrors.create(source, target, "*")
+    mirrors.promote(target)
+    acknowledge(target, accept=take(target, 2))
+    assert "sent 0 records" in call(target, "group", "redrive", "workers", "--execute")

@@ -182,9 +182,11 @@ final class RedriveStep {
     /// The letter stays open until the group has passed the job, since another reset or retention may take the job away again.
     private func stateAfterReset(of letter: DeadLetter, in cluster: ClusterMetadata) -> DeadLetter.State? {
         guard !options.includesSent, group.wasResetToJob(of: letter), letter.original == .found,
-            letter.sourceTopicID == cluster.topics[letter.source.topic]?.id,
             let position = group.positions[letter.source]
         else { return nil }
+        // In another topic, such as a mirror's, only the timestamp tells the job from a new one with the same content.
+        let hasTimestamp = (letter.job?.timestamp ?? 0) > 0
+        guard hasTimestamp || letter.sourceTopicID == cluster.topics[letter.source.topic]?.id else { return nil }
         return letter.sourceOffset < position.start ? .superseded : .resolved
     }
 

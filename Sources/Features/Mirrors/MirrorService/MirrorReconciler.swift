@@ -288,7 +288,7 @@ final class MirrorReconciler {
 
     /// Mirrors the schemas. That follows the survey of topics, so that a new topic finds those registered before it.
     private func mirrorSchemas(_ round: Round) {
-        guard let schemas else { return checkNewPartitions(round) }
+        guard let schemas else { return checkShareGroups(round) }
         let image = manager.view.image
         let selection = settings.topics
         let mirroredTopics = Set(image.mirroredTopics(of: name).map(\.topic.name))
@@ -309,11 +309,29 @@ final class MirrorReconciler {
                 round.status.problem = problem
                 round.survey.topics.removeAll { !mirroredTopics.contains(selection.targetName(of: $0.name)) }
             }
-            checkNewPartitions(round)
+            checkShareGroups(round)
         }
     }
 
     // MARK: 3. Topics and rules
+
+    /// Leaves out the share groups whose names belong to this cluster's own queues.
+    private func checkShareGroups(_ round: Round) {
+        let topics = Set(round.survey.topics.map(\.name))
+        let names = round.survey.shareGroups.filter { $0.mayRead(anyOf: topics) }.map(\.name)
+        manager.shares.findLocalGroups(among: names, forMirror: name) { [self] local in
+            guard !hasEnded else { return }
+            guard let local else {
+                finish(round, problem: "the coordinator of a share group is not available here", retriesSoon: true)
+                return
+            }
+            if let group = local.first {
+                round.status.problem = "share group \(group) is not mirrored: it reads other topics here"
+            }
+            round.survey.shareGroups.removeAll { local.contains($0.name) }
+            checkNewPartitions(round)
+        }
+    }
 
     /// Keeps a topic at its number of partitions while more would break the order of a queue here.
     private func checkNewPartitions(_ round: Round) {

@@ -83,18 +83,6 @@ package final class ShareGroupService: ShardService {
         check.run(on: topics, completion: completion)
     }
 
-    /// The same check for a mirror. The groups that it copies do not count, because its source has checked those.
-    package func checkNewPartitions(
-        of topics: [String], forMirror mirror: String, completion: @escaping ([String: ControllerError]) -> Void
-    ) {
-        let localGroups = environment.settings.orderedGroups.filter { group in
-            let settings = environment.view.image.configuration(of: ConfigurationResource(kind: .group, name: group))
-            return GroupSettings(.defaults, own: settings)[.shareMirror] != mirror
-        }
-        let check = OrderedTopicCheck(environment: environment, groups: localGroups, isVisible: { _ in false })
-        check.run(on: topics, completion: completion)
-    }
-
     package func stop() {
         host.stop()
         environment.router.end()

@@ -25,14 +25,8 @@ struct OrderedTopicCheck {
 
     /// - Parameter completion: gets an error for each topic that is refused. All are, if a coordinator does not respond.
     func run(on topics: [String], completion: @escaping ([String: ControllerError]) -> Void) {
-        let hasPositions = environment.topics[CoordinatorTopic.groups.name] != nil
-        guard hasPositions, !topics.isEmpty else { return completion([:]) }
-        let results = ResultCollector<ShareStateResult>(count: groups.count) { results in
-            completion(refusals(of: topics, by: Array(zip(groups, results))))
-        }
-        for (index, group) in groups.enumerated() {
-            environment.router.listTopics(of: group) { results.put($0, at: index) }
-        }
+        guard !topics.isEmpty else { return completion([:]) }
+        environment.listTopics(of: groups) { results in completion(refusals(of: topics, by: results)) }
     }
 
     private func refusals(of topics: [String], by results: [(group: Name, result: ShareStateResult)])
@@ -62,7 +56,19 @@ struct OrderedTopicCheck {
             .policyViolation,
             """
             \(reader) reads \(topic) in the order of its keys, which more partitions would break. Stop the producers, \
-            let the workers finish all jobs, and set martlet.share.order=none while you add partitions.
+            let the workers finish all jobs, and set martlet.share.order=none while you add partitions. If the group \
+            no longer reads the topic, delete its offsets there.
             """)
+    }
+}
+
+extension ShareEnvironment {
+    /// Asks the coordinators in which topics the groups have positions. There is no result if no group has ever existed.
+    func listTopics(of groups: [Name], completion: @escaping ([(group: Name, result: ShareStateResult)]) -> Void) {
+        guard topics[CoordinatorTopic.groups.name] != nil else { return completion([]) }
+        let results = ResultCollector<ShareStateResult>(count: groups.count) { completion(Array(zip(groups, $0))) }
+        for (index, group) in groups.enumerated() {
+            router.listTopics(of: group) { results.put($0, at: index) }
+        }
     }
 }

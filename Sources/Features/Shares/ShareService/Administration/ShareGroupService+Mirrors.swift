@@ -1,0 +1,45 @@
+import MartletBrokerCore
+import MartletBytes
+import MartletCollections
+import MartletConfiguration
+import MartletController
+import MartletKafkaMessages
+import MartletKafkaProtocol
+import MartletMetadata
+import MartletPartitions
+
+/// Keeps a mirror from disturbing this cluster's own queues. The controller cannot, since it does not know their positions.
+extension ShareGroupService {
+    /// Refuses new partitions under an ordered group. The groups that the mirror copies do not count, because its source has checked those.
+    package func checkNewPartitions(
+        of topics: [String], forMirror mirror: String, completion: @escaping ([String: ControllerError]) -> Void
+    ) {
+        let localGroups = environment.settings.orderedGroups.filter { group in
+            GroupSettings(.defaults, own: settings(of: group))[.shareMirror] != mirror
+        }
+        let check = OrderedTopicCheck(environment: environment, groups: localGroups, isVisible: { _ in false })
+        check.run(on: topics, completion: completion)
+    }
+
+    /// Finds those of the names whose share groups have no settings, and read a topic that is not the mirror's. The metadata
+    /// alone would show such a name as unused.
+    ///
+    /// - Parameter completion: gets nil if a coordinator does not respond.
+    package func findLocalGroups(
+        among names: [String], forMirror mirror: String, completion: @escaping ([String]?) -> Void
+    ) {
+        let unconfigured = names.map { Name($0) }.filter { !settings(of: $0).keys.contains(where: isShareGroupSetting) }
+        environment.listTopics(of: unconfigured) { [self] results in
+            guard results.allSatisfy({ $0.result.errorCode == .none }) else { return completion(nil) }
+            let image = environment.view.image
+            let local = results.filter { _, result in
+                result.topicIds.contains { image.topics[$0] != nil && image.mirrors.topics[$0]?.mirror != mirror }
+            }
+            completion(local.map(\.group.text))
+        }
+    }
+
+    private func settings(of group: Name) -> [String: String] {
+        environment.view.image.configuration(of: ConfigurationResource(kind: .group, name: group))
+    }
+}
