@@ -74,11 +74,10 @@ def test_a_key_returns_to_its_partition(broker, queue):
 
 
 def test_equal_jobs_of_a_topic_and_its_successor_are_both_sent(broker, queue):
-    timestamp = now_ms()
-    queue.add([7], timestamp=timestamp)
+    queue.add([7])
     reject(queue, 1)
     recreate(queue, "jobs")
-    queue.add([7], timestamp=timestamp)
+    queue.add([7])
     reject(queue, 1)
     assert send(broker) == 2
 
@@ -94,6 +93,7 @@ def test_a_job_that_was_accepted_after_a_reset_is_not_sent(broker, queue):
     accepted, rejected = take(broker, 2)
     acknowledge(broker, accept=[accepted], reject=[rejected])
     queue.await_end()
+    reset(queue, 3)
     assert send(broker) == 2
     assert numbers(sent_back(broker)) == [0, 2]
     reset(queue, 5)
@@ -109,9 +109,7 @@ def test_a_letter_stays_open_if_a_reset_is_taken_back(broker, queue):
     assert send(broker) == 1
 
 
-def test_a_compacted_job_is_not_redelivered_and_keeps_its_letter(broker, queue):
-    queue.add([0], key="ann")
-    reject(queue, 1)
+def replace_first_job(broker, queue):
     queue.set("cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0", topic="jobs")
 
     def is_replaced():
@@ -119,6 +117,22 @@ def test_a_compacted_job_is_not_redelivered_and_keeps_its_letter(broker, queue):
         return 0 not in numbers(http_api.consume(broker, "jobs"))
 
     wait_until(is_replaced)
+
+
+def test_a_job_that_is_compacted_under_its_worker_gets_no_letter(broker, queue):
+    queue.set(ORDERED, BLOCKING)
+    queue.add([0], key="ann")
+    jobs = take(broker, 1)
+    replace_first_job(broker, queue)
+    acknowledge(broker, reject=jobs)
+    assert numbers(take(broker, 1)) == [1]
+    assert queue.letters() == []
+
+
+def test_a_compacted_job_is_not_redelivered_and_keeps_its_letter(broker, queue):
+    queue.add([0], key="ann")
+    reject(queue, 1)
+    replace_first_job(broker, queue)
     assert "no such record" in run(broker, "group", "redeliver", "workers", "jobs-0@0", status=1).stderr
     assert send(broker) == 1
 

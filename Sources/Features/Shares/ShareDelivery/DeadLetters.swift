@@ -30,8 +30,10 @@ public struct DeadLetters: Sendable {
     /// An encoded record batch of dead letters.
     public struct Batch: Sendable {
         public let bytes: [UInt8]
-        /// The offsets of the records for which it has letters. There is at least one.
+        /// The offsets of the records for which it has letters. If there are none, `bytes` is empty too.
         public let offsets: [Int64]
+        /// The dead records that compaction has replaced by newer ones. They get no letters.
+        public let compactedOffsets: [Int64]
     }
 
     /// What a letter takes from its record.
@@ -86,25 +88,32 @@ public struct DeadLetters: Sendable {
     ///   - end: no letter is made for this offset or a later one, except the first.
     public func batch(from originals: [UInt8], below end: Int64, limits: Limits, timestamp: Int64) -> Batch {
         var contents: [Int64: Content] = [:]
+        var compactedOffsets: [Int64] = []
         var end = end
         if !originals.isEmpty {
             let read = originals.withUnsafeBytes { self.contents(in: $0, limits: limits) }
             contents = read.contents
             end = min(end, read.end)
+            compactedOffsets = letters.map(\.offset).filter { $0 < end && contents[$0] == nil }
         }
         var options = BatchBuilder.Options()
         options.sizeLimit = limits.batch
         var builder = BatchBuilder(options)
         var offsets: [Int64] = []
-        for (offset, range) in letters where offsets.isEmpty || offset < end {
-            let content = contents[offset] ?? Content(headers: [RecordHeader(.topicID, topicID)])
+        for (offset, range) in letters where offset == firstOffset || offset < end {
+            if compactedOffsets.contains(offset) { continue }
+            let content = contents[offset] ?? unknownContent
             let headers = content.headers + headers(of: offset, in: range)
             let fits = builder.append(timestamp: timestamp, key: content.key, value: content.value, headers: headers)
             guard fits else { break }
             offsets.append(offset)
         }
-        return Batch(bytes: builder.finish().all.bytes, offsets: offsets)
+        let bytes = offsets.isEmpty ? [] : builder.finish().all.bytes
+        return Batch(bytes: bytes, offsets: offsets, compactedOffsets: compactedOffsets)
     }
+
+    /// For a record that cannot be read.
+    private var unknownContent: Content { Content(headers: [RecordHeader(.topicID, topicID)]) }
 
     private func headers(of offset: Int64, in range: InFlightRange) -> [RecordHeader] {
         guard case .archiving(let reason) = range.state else { preconditionFailure("only dead records get letters") }
@@ -118,7 +127,8 @@ public struct DeadLetters: Sendable {
         return headers
     }
 
-    /// Returns the contents of the letters by offset, and the offset up to which it has looked.
+    /// Returns the contents of the letters by offset, and the offset up to which it has looked. Below that, a letter without
+    /// content is one whose record the log does not have.
     private func contents(in bytes: UnsafeRawBufferPointer, limits: Limits) -> (contents: [Int64: Content], end: Int64)
     {
         let deadOffsets = Set(letters.map(\.offset))
@@ -130,10 +140,16 @@ public struct DeadLetters: Sendable {
         var copiedBytes = 0
         while copiedBytes <= limits.batch, let batch = try? batches.next() {
             end = batch.header.nextOffset
-            let hasDeadRecord = letters.contains { batch.header.baseOffset <= $0.offset && $0.offset < end }
-            guard hasDeadRecord, let codec = batch.header.attributes.compression,
-                let unpacked = try? scratch.decompress(batch.storedRecords, codec, limit: 8 * Self.largestCopy)
-            else { continue }
+            let deadInBatch = deadOffsets.filter { batch.header.baseOffset <= $0 && $0 < end }
+            guard !deadInBatch.isEmpty else { continue }
+            let unpacked = batch.header.attributes.compression.flatMap { codec in
+                try? scratch.decompress(batch.storedRecords, codec, limit: 8 * Self.largestCopy)
+            }
+            let hasGaps = batch.header.recordCount <= batch.header.lastOffsetDelta
+            if unpacked == nil || !hasGaps {
+                for offset in deadInBatch { contents[offset] = unknownContent }
+            }
+            guard let unpacked else { continue }
             var records = RecordIterator(unpacked, count: batch.header.recordCount)
             while let record = try? records.next() {
                 let offset = batch.header.offset(of: record)

@@ -287,6 +287,11 @@ public struct InFlightRecords {
         deadCount &+= count
     }
 
+    /// Finishes a record that compaction has removed while it waited for its dead letter. It does not count as dead.
+    public mutating func skipCompacted(_ offset: Int64) {
+        update(offset..<offset + 1) { $0.isArchiving ? nil : $0.state }
+    }
+
     private mutating func blockKeys(ofDeadRecordsIn offsets: Range<Int64>) {
         for range in Array(ranges[indices(of: offsets)]) where range.isArchiving {
             for offset in range.offsets.clamped(to: offsets) where keys.isCurrent(offset) {

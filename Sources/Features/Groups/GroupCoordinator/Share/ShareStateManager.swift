@@ -216,6 +216,10 @@ struct ShareStateManager {
         let epoch = leaderEpoch(of: reset.partition) ?? .unknown
         let history = reset.logHistory ?? ShareLogHistory(endOffset: reset.offset, leaderEpoch: epoch)
         var value = SharePartitionValue(startingAt: reset.offset, logHistory: history)
+        // A reset that neither repeats nor skips a record must not hide an earlier one from the next redrive.
+        if let old = states[reset.partition], old.startOffset == reset.offset, old.nextOffset == reset.offset {
+            value.origin = old.origin
+        }
         value.partitionCount = originalPartitionCount
         return value
     }

@@ -168,6 +168,10 @@ private struct DeadLetterAttempt {
             on: environment.writer.pool,
             job: { [letters] in letters.batch(from: originals, below: end, limits: limits, timestamp: timestamp) }
         ) { batch in
+            partition.changeRecords { records in
+                for offset in batch.compactedOffsets { records.skipCompacted(offset) }
+            }
+            guard !batch.offsets.isEmpty else { return completion(.written(offsets: [], lacksOriginals: false)) }
             send(batch, to: destination, lacksOriginals: lacksOriginals)
         }
     }
