@@ -79,6 +79,23 @@ def test_the_position_follows_the_source_back_after_a_restart(source, target):
 
 
 @nightly
+def test_letters_that_were_redriven_behind_an_unsent_one_stay_sent(source, target):
+    def redrive(broker, *options):
+        return json.loads(call(broker, "group", "redrive", "workers", "--json", *options))["count"]
+
+    call(source, *CREATE)
+    add(source, range(3))
+    acknowledge(source, reject=take(source, 3))
+    wait_until(lambda: start_offsets(source) == [3])
+    assert redrive(source, "--record", "jobs-0@1", "--execute") == 1
+    mirrors.create(source, target, "*")
+    wait_until(lambda: "would send 2 records" in run(target, "group", "redrive", "workers").stdout)
+    assert redrive(source, "--record", "jobs-0@2", "--execute") == 1
+    mirrors.promote(target)
+    assert redrive(target) == 1
+
+
+@nightly
 def test_own_settings_are_kept_and_hold_up_the_promotion(source, target):
     call(source, *CREATE)
     add(source, [0])

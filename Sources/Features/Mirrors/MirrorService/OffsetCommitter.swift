@@ -135,9 +135,12 @@ final class OffsetCommitter {
             guard case .success(.fetchOffsets(let row)) = outcome else { return onFailure(.coordinatorNotAvailable) }
             guard row.errorCode == .none else { return onFailure(row.errorCode) }
             var present: [TopicPartition: Int64] = [:]
+            var presentMetadata: [TopicPartition: String] = [:]
             for topic in row.topics {
                 for each in topic.partitions {
-                    present[TopicPartition(topic: topic.name, partition: each.partitionIndex)] = each.committedOffset
+                    let partition = TopicPartition(topic: topic.name, partition: each.partitionIndex)
+                    present[partition] = each.committedOffset
+                    presentMetadata[partition] = each.metadata
                 }
             }
             let ledger = ledgers[mirror]?[group] ?? OffsetLedger()
@@ -149,6 +152,9 @@ final class OffsetCommitter {
                 // An unchanged offset is committed again after a quarter of its retention, so that it does not expire.
                 let renewalMs = Int64(minutes) * 60_000 / 4
                 let partition = offset.topicPartition
+                // A redrive keeps its progress in the metadata, while its offset stays at the first unsent letter.
+                let hasOtherMetadata = presentMetadata[partition, default: ""] != offset.metadata
+                if present[partition] == offset.offset, hasOtherMetadata { return true }
                 return ledger.isDue(
                     offset.offset, in: partition, present: present[partition],
                     currentEpoch: epochs.currentEpoch(of: partition), renewalMs: renewalMs, now: now)
