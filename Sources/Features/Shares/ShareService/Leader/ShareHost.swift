@@ -1,10 +1,13 @@
 import MartletBrokerCore
 import MartletBytes
+import MartletCollections
+import MartletConfiguration
 import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLogStorage
 import MartletLogging
+import MartletMetadata
 import MartletPartitions
 import MartletReplication
 import MartletRuntime
@@ -140,6 +143,7 @@ final class ShareHost {
         case .describe:
             completion(describe(hosted, for: group, comparingWith: operation.state))
         case .resume:
+            guard !awaitsPromotion(group, in: hosted) else { return completion(ShareStateResult()) }
             open(hosted, for: group)?.claim(creating: .nothing)
             completion(ShareStateResult())
         case .appendDeadLetters:
@@ -161,6 +165,18 @@ final class ShareHost {
         case .claim, .createAndClaim, .write, .listTopics:
             preconditionFailure("the router takes these to the coordinator")
         }
+    }
+
+    /// Whether a mirror sets the group's position. Without a worker, such a group must not read ahead:
+    ///
+    /// 1. The source's group gets an order, or a longer delay. New jobs are mirrored at once, and the settings in the next round.
+    /// 2. The group here reads those jobs under the old settings, which fixes their times and leaves them without an order.
+    /// 3. After the promotion they come early or out of order, or are dead.
+    private func awaitsPromotion(_ group: Name, in hosted: HostedPartition) -> Bool {
+        let image = environment.view.image
+        guard image.mirrors.topics[hosted.topicID]?.isPromoted == false else { return false }
+        let settings = image.configuration(of: ConfigurationResource(kind: .group, name: group))
+        return !GroupSettings(.defaults, own: settings)[.shareMirror].isEmpty
     }
 
     private func describe(_ hosted: HostedPartition, for group: Name, comparingWith stored: SharePartitionValue?)
