@@ -86,8 +86,9 @@ struct DeadLetter {
         message = FailureReason.shortened(facts[.message] ?? "")
         attempts = facts[.deliveryCount].flatMap { Int($0) }
         source = TopicPartition(topic: topic, partition: sourcePartition)
-        jobID = JobID(partition: source, offset: sourceOffset, checksum: Self.checksumOfJob(in: letter))
         identity = (facts[.topicID] ?? facts[.copyOf])?.split(separator: "/") ?? []
+        let checksum = Self.checksumOfJob(in: letter, identity: identity)
+        jobID = JobID(partition: source, offset: sourceOffset, checksum: checksum)
         let hasContent = letter.key != nil || letter.value != nil || letter.headers.count > facts.count
         hasCopy = facts[.topicID] == nil && (hasContent || facts[.copyOf] != nil || groupCopiesRecords)
         if hasCopy {
@@ -97,22 +98,28 @@ struct DeadLetter {
     }
 
     /// Covers all of a letter that does not change from one death of its job to the next.
-    private static func checksumOfJob(in letter: ConsumedRecord) -> UInt32 {
+    private static func checksumOfJob(in letter: ConsumedRecord, identity: [Substring]) -> UInt32 {
         var parts = [letter.key, letter.value]
-        for header in letter.headers {
-            let name = DeadLetterHeader(key: header.key)
-            if name == nil || name == .topicID || name == .copyOf { parts += [header.key, header.value] }
+        for header in letter.headers where DeadLetterHeader(key: header.key) == nil {
+            parts += [header.key, header.value]
         }
-        return parts.compactMap(\.self).reduce(0) { CRC32C.extending($0, with: $1) }
+        let ofContent: UInt32 = parts.compactMap(\.self).reduce(0) { CRC32C.extending($0, with: $1) }
+        let fields = Array(identity[decisiveFields(of: identity)].joined(separator: "/").utf8)
+        return fields.withUnsafeBytes { CRC32C.extending(ofContent, with: $0) }
+    }
+
+    /// The indices of those fields of an `identity` that tell its job from another with the same offset and content.
+    ///
+    /// A mirror's topic has the same jobs under another id. So the topic's id counts only for a job without a known timestamp.
+    private static func decisiveFields(of identity: [Substring]) -> Range<Int> {
+        let timestamp = identity.dropFirst().first.flatMap { Int64($0) } ?? 0
+        return timestamp > 0 ? identity.indices.dropFirst() : identity.indices
     }
 
     /// The record's place, like `topic-0@17`.
     var name: String { "\(source)@\(sourceOffset)" }
 
     var reason: DeadLetterReason { DeadLetterReason(message: message) }
-
-    /// The id of the job's topic, if the letter has it.
-    var sourceTopicID: UUID? { identity.first.flatMap { UUID(String($0)) } }
 
     /// The `originTimestamp` that the group had when the job died, if the letter has it.
     var originTimestamp: Int64? { facts[.originTimestamp].flatMap { Int64($0) } }
@@ -157,18 +164,14 @@ struct DeadLetter {
         let found: [Substring] = [
             "\(topicID)", "\(record.timestamp)", "\(checksum(record.key))", "\(checksum(record.value))",
         ]
-        // A mirror's topic has the same records under another id. So the id decides only if the letter has nothing else.
-        let fitsApartFromTopic = found.dropFirst().starts(with: identity.dropFirst())
+        let hasIdentity = Self.decisiveFields(of: identity).allSatisfy { $0 < found.count && found[$0] == identity[$0] }
         let isSame =
             if let copy = job {
-                fitsApartFromTopic && copy.key == record.key.map(Array.init)
-                    && copy.value == record.value.map(Array.init)
-            } else if identity.count == found.count {
-                fitsApartFromTopic
+                hasIdentity && copy.key == record.key.map(Array.init) && copy.value == record.value.map(Array.init)
             } else if identity.isEmpty {
                 record.timestamp <= timestamp
             } else {
-                found.starts(with: identity)
+                hasIdentity
             }
         if isSame { job = DeadJob(record, timestamp: record.timestamp) }
         original = isSame ? .found : .replaced

@@ -167,7 +167,7 @@ final class RedriveStep {
     private func planAll(in cluster: ClusterMetadata) {
         var plannedJobs: Set<JobID> = []
         for (index, letter) in letters.enumerated() where letter.isUndecided {
-            if let state = stateAfterReset(of: letter, in: cluster) {
+            if let state = stateAfterReset(of: letter) {
                 letters[index].state = state
                 continue
             }
@@ -180,13 +180,10 @@ final class RedriveStep {
     /// Returns nil unless a reset has brought the letter's job back to the group, which needs the original in its log.
     ///
     /// The letter stays open until the group has passed the job, since another reset or retention may take the job away again.
-    private func stateAfterReset(of letter: DeadLetter, in cluster: ClusterMetadata) -> DeadLetter.State? {
+    private func stateAfterReset(of letter: DeadLetter) -> DeadLetter.State? {
         guard !options.includesSent, group.wasResetToJob(of: letter), letter.original == .found,
             let position = group.positions[letter.source]
         else { return nil }
-        // In another topic, such as a mirror's, only the timestamp tells the job from a new one with the same content.
-        let hasTimestamp = (letter.job?.timestamp ?? 0) > 0
-        guard hasTimestamp || letter.sourceTopicID == cluster.topics[letter.source.topic]?.id else { return nil }
         return letter.sourceOffset < position.start ? .superseded : .resolved
     }
 

@@ -14,9 +14,7 @@ extension ShareGroupService {
     package func checkNewPartitions(
         of topics: [String], forMirror mirror: String, completion: @escaping ([String: ControllerError]) -> Void
     ) {
-        let localGroups = environment.settings.orderedGroups.filter { group in
-            GroupSettings(.defaults, own: settings(of: group))[.shareMirror] != mirror
-        }
+        let localGroups = environment.settings.orderedGroups.filter { environment.mirror(of: $0) != mirror }
         let check = OrderedTopicCheck(environment: environment, groups: localGroups, isVisible: { _ in false })
         check.run(on: topics, completion: completion)
     }
@@ -28,7 +26,8 @@ extension ShareGroupService {
     package func findLocalGroups(
         among names: [String], forMirror mirror: String, completion: @escaping ([String]?) -> Void
     ) {
-        let unconfigured = names.map { Name($0) }.filter { !settings(of: $0).keys.contains(where: isShareGroupSetting) }
+        let groups = names.map { Name($0) }
+        let unconfigured = groups.filter { !environment.ownSettings(of: $0).keys.contains(where: isShareGroupSetting) }
         environment.listTopics(of: unconfigured) { [self] results in
             guard results.allSatisfy({ $0.result.errorCode == .none }) else { return completion(nil) }
             let image = environment.view.image
@@ -38,8 +37,13 @@ extension ShareGroupService {
             completion(local.map(\.group.text))
         }
     }
+}
 
-    private func settings(of group: Name) -> [String: String] {
-        environment.view.image.configuration(of: ConfigurationResource(kind: .group, name: group))
+extension ShareEnvironment {
+    /// The name of the mirror that sets a group's settings and position; empty if none does.
+    func mirror(of group: Name) -> String { GroupSettings(.defaults, own: ownSettings(of: group))[.shareMirror] }
+
+    fileprivate func ownSettings(of group: Name) -> [String: String] {
+        view.image.configuration(of: ConfigurationResource(kind: .group, name: group))
     }
 }

@@ -1,7 +1,6 @@
 import MartletBrokerCore
 import MartletBytes
 import MartletCollections
-import MartletConfiguration
 import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -173,10 +172,8 @@ final class ShareHost {
     /// 2. The group here reads those jobs under the old settings, which fixes their times and leaves them without an order.
     /// 3. After the promotion they come early or out of order, or are dead.
     private func awaitsPromotion(_ group: Name, in hosted: HostedPartition) -> Bool {
-        let image = environment.view.image
-        guard image.mirrors.topics[hosted.topicID]?.isPromoted == false else { return false }
-        let settings = image.configuration(of: ConfigurationResource(kind: .group, name: group))
-        return !GroupSettings(.defaults, own: settings)[.shareMirror].isEmpty
+        guard environment.view.image.mirrors.topics[hosted.topicID]?.isPromoted == false else { return false }
+        return !environment.mirror(of: group).isEmpty
     }
 
     private func describe(_ hosted: HostedPartition, for group: Name, comparingWith stored: SharePartitionValue?)
