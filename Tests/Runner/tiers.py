@@ -33,7 +33,7 @@ SOME_WAITING, MUCH_WAITING = PROCESSORS * 3 // 2, PROCESSORS * 2
 DAMAGE = "Damage|TornTailTests"
 SCALE = r"^BalancingTests\.RandomClusterTests"
 LONG_SIMULATIONS = (
-    r"^BrokerTests\.(Backup|Cluster|Combined|Gray|Growth|Transaction)ModelTests|"
+    r"^BrokerTests\.(Backup|Cluster|Combined|Gray|Growth|Queue|Transaction)ModelTests|"
     r"\.(Log|Compaction|Deferral)ModelTests|EtcdLogRunTests"
 )
 SINGLE_THREADED = (

@@ -42,7 +42,7 @@ extension Focus<CombinedModelRun.Operation> {
     static let refusedCatchUps = Self(
         operations: [.catchUpOnNearlyFullDisk], clusterSizes: [3], smallThresholds: [.earlyWrite])
     /// The partitions of a share group get new leaders, and some dead letters cannot be written.
-    static let queues = Self(
+    static let plainQueues = Self(
         operations: [.slowDisk, .fullDisk, .kill, .losePower], clusterSizes: [3], workloads: [.writers, .queue])
     /// Brokers end while the state of a share group or a dead letter is being written.
     static let interruptedQueues = Self(

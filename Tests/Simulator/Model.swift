@@ -28,6 +28,7 @@ package enum Model: String, CaseIterable, Sendable {
     case tiering
     case damage
     case gray
+    case queues
     // Each of these is one of the models above with the `Focus` of the same name.
     case slowMirrors
     case slowSingleMirror
@@ -36,7 +37,7 @@ package enum Model: String, CaseIterable, Sendable {
     case mirroredReturningReplicas
     case slowRolls
     case refusedCatchUps
-    case queues
+    case plainQueues
     case interruptedQueues
     case orderedQueues
     case fullKeyCaches
@@ -83,6 +84,7 @@ package enum Model: String, CaseIterable, Sendable {
         case .tiering: try outcome(in: BackupModelRun(seed: seed, isTiered: true))
         case .damage: try outcome(in: DamageModelRun(seed: seed))
         case .gray: try outcome(in: GrayModelRun(seed: seed))
+        case .queues: try outcome(in: QueueModelRun(seed: seed))
         case .slowMirrors: try outcome(in: CombinedModelRun(seed: seed, focus: .slowMirrors))
         case .slowSingleMirror: try outcome(in: CombinedModelRun(seed: seed, focus: .slowSingleMirror))
         case .loweredMinimum: try outcome(in: CombinedModelRun(seed: seed, focus: .loweredMinimum))
@@ -91,7 +93,7 @@ package enum Model: String, CaseIterable, Sendable {
             try outcome(in: CombinedModelRun(seed: seed, focus: .mirroredReturningReplicas))
         case .slowRolls: try outcome(in: CombinedModelRun(seed: seed, focus: .slowRolls))
         case .refusedCatchUps: try outcome(in: CombinedModelRun(seed: seed, focus: .refusedCatchUps))
-        case .queues: try outcome(in: CombinedModelRun(seed: seed, focus: .queues))
+        case .plainQueues: try outcome(in: CombinedModelRun(seed: seed, focus: .plainQueues))
         case .interruptedQueues: try outcome(in: CombinedModelRun(seed: seed, focus: .interruptedQueues))
         case .orderedQueues: try outcome(in: CombinedModelRun(seed: seed, focus: .orderedQueues))
         case .fullKeyCaches: try outcome(in: CombinedModelRun(seed: seed, focus: .fullKeyCaches))

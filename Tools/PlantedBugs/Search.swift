@@ -130,7 +130,7 @@ extension PlantedBug {
         case .mirrorKeepsEligibleReplicas: [.loweredMinimum]
         case .shareStartChosenAgain, .shareDeliversAbortedRecords, .acquiredRecordsNotStored,
             .failedDeadLetterTakenForWritten:
-            [.queues]
+            [.plainQueues]
         case .acceptAcknowledgedBeforeStored, .archivingRecordsNotStored: [.interruptedQueues]
         case .compactedRangeAppended, .restoreWithoutPin, .leaderIgnoresPointer, .recoveryLeavesTransactionsOpen:
             [.backup]

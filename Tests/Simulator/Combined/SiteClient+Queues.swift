@@ -5,6 +5,7 @@ import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletRecords
+import MartletRuntime
 
 /// What the headers of a dead letter say.
 struct ObservedDeadLetter {
@@ -13,6 +14,7 @@ struct ObservedDeadLetter {
     /// The record that has died, like `topic-0@17`.
     let job: String
     let deliveryCount: Int
+    let time: WallTime
 
     init(_ record: ConsumedRecord) {
         func text(_ name: DeadLetterHeader) -> String {
@@ -23,6 +25,7 @@ struct ObservedDeadLetter {
         offset = record.offset
         job = "\(text(.topic))-\(text(.partition))@\(text(.offset))"
         deliveryCount = Int(text(.deliveryCount)) ?? .max
+        time = WallTime(timestamp: record.timestamp)
     }
 }
 
@@ -51,8 +54,14 @@ extension SiteClient {
     func readRecords<Row: Sendable>(
         in partitions: [TopicPartition], makeRow: @escaping @Sendable (ConsumedRecord, TopicPartition) -> Row
     ) throws -> [Row] {
-        let ranges = try bounds(ofAll: partitions)
-        return try call { links, done in
+        try readRecords(at: bounds(ofAll: partitions), makeRow: makeRow)
+    }
+
+    /// Returns a row for each committed record at these offsets.
+    func readRecords<Row: Sendable>(
+        at ranges: OffsetRanges, makeRow: @escaping @Sendable (ConsumedRecord, TopicPartition) -> Row
+    ) throws -> [Row] {
+        try call { links, done in
             var rows: [Row] = []
             // Its own completion keeps the reader alive.
             var reader: RangeReader?
@@ -67,7 +76,7 @@ extension SiteClient {
         }
     }
 
-    private func bounds(ofAll partitions: [TopicPartition]) throws -> OffsetRanges {
+    func bounds(ofAll partitions: [TopicPartition]) throws -> OffsetRanges {
         try call { $0.client.bounds(of: partitions, completion: $1) }
     }
 }

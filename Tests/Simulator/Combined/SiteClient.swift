@@ -14,7 +14,7 @@ final class SiteClient {
     /// What lives on the client's thread.
     final class Links {
         unowned let eventLoop: EventLoop
-        let loop: any ClientLoop
+        let loop: SocketClientLoop
         let client: Client
         private var direct: [Int32: BrokerConnection] = [:]
 

@@ -1,0 +1,88 @@
+import MartletAdminCore
+import MartletBytes
+import MartletRuntime
+
+/// What `martlet group describe` has to show for a partition while the clients rest.
+///
+/// A count has a range if an acknowledgement got no response, or if the group may not have passed a transaction's marker.
+struct ExpectedReport {
+    /// The lag and the scheduled jobs together.
+    let unfinished: ClosedRange<Int>
+    let scheduled: ClosedRange<Int>
+    let deleted: ClosedRange<Int>
+    /// The jobs that can be the oldest of the lag; nil if the model cannot tell.
+    let oldest: [ModelJob]?
+
+    init(of partition: ModelPartition, in model: QueueModel, at now: WallTime) {
+        func dueTimes(of job: ModelJob) -> [WallTime] {
+            model.decidingSettings(of: job, during: now...now).map { $0.dueTime(of: job.record) }
+        }
+        let possible = partition.jobs.filter { $0.deletedAt == nil && !$0.isSurelyFinished }
+        let certain = possible.filter { !$0.mayBeFinished }
+        let gapCount = partition.unreachedGapCount(below: partition.logEnd)
+        unfinished = certain.count...possible.count + gapCount
+
+        let early = possible.filter { job in dueTimes(of: job).contains { $0 > now } }
+        let possiblyScheduled = possible.filter { job in early.contains { $0 === job || job.follows($0) } }
+        let surelyScheduledCount = certain.count { job in
+            let isReached = job.record.offset < partition.pass.reachedEnd
+            return job.record.key == nil && isReached && dueTimes(of: job).allSatisfy { $0 > now }
+        }
+        scheduled = surelyScheduledCount...possiblyScheduled.count
+
+        deleted = Self.deletedCounts(in: partition)
+
+        // The age is that of the first job that waits for a worker. One behind a dead job waits for an operator.
+        let dead = partition.jobs.filter(\.mayBlockKey)
+        let firstLagging = certain.first { job in
+            !possiblyScheduled.contains { $0 === job } && !dead.contains(where: job.follows)
+        }
+        if let firstLagging, partition.unreachedGapCount(below: firstLagging.record.offset) == 0 {
+            oldest = possible.filter { $0.record.offset <= firstLagging.record.offset }
+        } else {
+            oldest = nil
+        }
+    }
+
+    private static func deletedCounts(in partition: ModelPartition) -> ClosedRange<Int> {
+        var least = 0
+        var most = partition.pass.deletedGapCount
+        for job in partition.jobs {
+            guard let deletedAt = job.deletedAt else { continue }
+            let since = max(deletedAt, partition.pass.reset.upperBound + .milliseconds(1))
+            let hasLaterLetter = job.letterTimes.contains { $0 >= since }
+            if !job.mayBeFinished { least += 1 }
+            if hasLaterLetter || !job.isSurelyFinished(during: since...WallTime.distantFuture) { most += 1 }
+        }
+        return least...most
+    }
+
+    /// - Throws: `NotYet` for a difference, since a leader may still be reading its log.
+    func compare(with row: GroupReport.Row, at now: WallTime) throws {
+        guard let lag = row.lag, let details = row.share?.details else { throw NotYet("\(row.partition) has no lag") }
+        let scheduledCount = details.deferral?.scheduled ?? 0
+        let comparisons = [
+            ("unfinished", lag + scheduledCount, unfinished), ("scheduled", scheduledCount, scheduled),
+            ("deleted", details.deleted, deleted),
+        ]
+        for (kind, count, expected) in comparisons where !expected.contains(Int(count)) {
+            throw NotYet("\(row.partition) has \(count) \(kind) jobs instead of \(expected): \(row)")
+        }
+        let ageMs = row.lagMilliseconds(now: now)
+        if let oldest, !oldest.contains(where: { now.ageMs(of: $0.record.timestamp.timestamp) == ageMs }) {
+            throw NotYet("the oldest job is none of \(oldest): \(row)")
+        }
+    }
+}
+
+extension ModelJob {
+    /// Whether it comes after another job of its partition, and has the same key.
+    fileprivate func follows(_ other: ModelJob) -> Bool {
+        record.key != nil && record.key == other.record.key && record.offset > other.record.offset
+    }
+
+    fileprivate var mayBlockKey: Bool {
+        guard let diedAt = letterTimes.last else { return false }
+        return !endings.contains { $0.cause != .deadLetter && $0.isCertain && $0.validSince > diedAt }
+    }
+}
