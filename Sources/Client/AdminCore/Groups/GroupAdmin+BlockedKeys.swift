@@ -63,37 +63,31 @@ extension GroupAdmin {
                 completion(.failure(ClientError(error.code, message)))
             }
         }
-        let searched = orFail(completion) { (isInLog: Bool) in
-            guard isInLog else {
-                return completion(.failure(ClientError(.broker(.invalidRecordState), "the log has no such record")))
-            }
-            send()
+        let measured = orFail(completion) { (logs: OffsetRanges) in
+            // A record that the log has lost can still block its key.
+            guard action != .skip else { return send() }
+            checkExists(at: offset, of: partition, in: logs, completion: orFail(completion) { (_: Void) in send() })
         }
         let described = orFail(completion) { (progress: [TopicPartition: ShareProgress]) in
             guard progress[partition] != nil else {
                 let message = "there is no share group \(group) that reads \(partition)"
                 return completion(.failure(ClientError(.broker(.invalidRecordState), message)))
             }
-            // A record that the log has lost can still block its key.
-            guard action != .skip else { return send() }
-            findRecord(at: offset, of: partition, completion: searched)
+            client.bounds(of: [partition], completion: measured)
         }
         progress(ofShareGroup: group, completion: described)
     }
 
-    /// Finds out whether the log has a record. Its bounds are not enough, since compaction leaves gaps.
-    private func findRecord(at offset: Int64, of partition: TopicPartition, completion: @escaping AdminCompletion<Bool>)
-    {
-        let measured = orFail(completion) { (logs: OffsetRanges) in
-            guard logs[partition]?.contains(offset) == true else { return completion(.success(false)) }
-            var isFound = false
-            read(offset..<offset + 1, of: partition) { _ in
-                isFound = true
-            } completion: { result in
-                completion(result.map { isFound })
-            }
-        }
-        client.bounds(of: [partition], completion: measured)
+    /// Fails unless the log has a record. Its bounds are not enough, since compaction leaves gaps.
+    private func checkExists(
+        at offset: Int64, of partition: TopicPartition, in logs: OffsetRanges,
+        completion: @escaping AdminCompletion<Void>
+    ) {
+        let absence = ClientError(.broker(.invalidRecordState), "the log has no such record")
+        guard logs[partition]?.contains(offset) == true else { return completion(.failure(absence)) }
+        var isFound = false
+        let finished = orFail(completion) { (_: Void) in completion(isFound ? .success(()) : .failure(absence)) }
+        read(offset..<offset + 1, of: partition, visit: { _ in isFound = true }, completion: finished)
     }
 
     /// Adds the first blocked keys to the progress, from the records that block them. It leaves out what it cannot read.
