@@ -444,7 +444,7 @@ def test_a_throttled_worker_is_refused_and_uses_up_no_delivery(broker, queue):
 @nightly
 @pytest.mark.parametrize("codec, size", [("none", 1), ("gzip", 1), ("gzip", 600_000)])
 def test_offsets_that_compaction_removed_from_a_batch_are_no_jobs(broker, queue, codec, size):
-    """The broker does not look into the largest batch."""
+    """A worker thread looks into the largest batch."""
     queue.set("cleanup.policy=compact", "max.compaction.lag.ms=1000", topic="jobs")
     writer = http_api.producer(
         broker, **{"compression.type": codec, "linger.ms": 1_000, "batch.size": 4 << 20, "message.max.bytes": 4 << 20}
@@ -460,12 +460,13 @@ def test_offsets_that_compaction_removed_from_a_batch_are_no_jobs(broker, queue,
         acknowledge(broker, accept=jobs)
     assert queue.describe()["lag"] == 0 and queue.letters() == []
     metrics = Api(broker).request("GET", "/metrics").read().decode()
-    assert ("martlet_share_deliveries_total 3\n" in metrics) == (size == 1)
+    assert "martlet_share_deliveries_total 3\n" in metrics
 
 
 @nightly
-def test_a_consumer_group_gets_no_jobs(broker, queue):
-    queue.add([0])
+def test_a_consumer_group_gets_no_jobs(broker):
+    run(broker, "topic", "create", "jobs", status=0)
+    Api(broker).produce("jobs", {"value": "0"})
     groups.commit(broker, "workers", {("jobs", 0): 0})
     assert refusal(take, broker, 1) == 400
 
