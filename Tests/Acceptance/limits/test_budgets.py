@@ -8,7 +8,7 @@ import re
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from testkit import cli, clients, group_protocol, groups, http_api, queues, wire
+from testkit import cli, clients, group_protocol, groups, http_api, queues, transactions, wire
 from testkit.clusters import Cluster
 from testkit.hostile import MIB, Memory
 from testkit.http_api import Api
@@ -262,6 +262,28 @@ def test_a_group_that_a_transaction_has_created_keeps_its_owner(secured):
             assert consumer.committed([TopicPartition("t", 0)], 60)[0].offset == 1
     restart_and_load(secured, "groups")
     assert commit(eve, "another") == POLICY_VIOLATION
+
+
+def test_transactions_without_records_cannot_fill_the_logs_with_producers(broker):
+    clients.create_topic(broker, "wide", 50)
+    topics = [{"name": "wide", "partitions": list(range(50))}]
+    transactions.call(broker, "FindCoordinator", 1, key="any", keyType=1)
+
+    def mark_all_partitions(number):
+        name = f"app-{number}"
+        producer = wait_for_value(
+            lambda: transactions.call(broker, "InitProducerId", 1, transactionalId=name, transactionTimeoutMs=60_000),
+            lambda response: response["errorCode"] in (0, POLICY_VIOLATION),
+        )
+        if producer["errorCode"] != 0:
+            return {producer["errorCode"]}
+        producer_id = producer["producerId"]
+        added = {"v3AndBelowTransactionalId": name, "v3AndBelowProducerId": producer_id, "v3AndBelowTopics": topics}
+        transactions.call(broker, "AddPartitionsToTxn", 1, **added)
+        ended = transactions.call(broker, "EndTxn", 1, transactionalId=name, producerId=producer_id, committed=False)
+        return {ended["errorCode"]}
+
+    assert flood(mark_all_partitions) == 4
 
 
 def test_a_restart_gives_a_user_no_new_share_of_transactional_ids(secured):

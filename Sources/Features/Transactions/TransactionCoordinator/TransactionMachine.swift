@@ -68,6 +68,9 @@ public struct TransactionMachine: CoordinatorMachine {
             }
             transaction.owner = transactions.ledger.owner(of: command.id) ?? command.owner
             change(command.id, to: transaction, &effects)
+            if case .add(let partitions, _) = command.action {
+                transactions.charge(partitions, to: command.id, at: effects.now.wall.timestamp)
+            }
             if case .initialize(nil, _, let client) = command.action, transaction.state == .prepareAbort {
                 effects.note(.fenced(command.id, transaction, by: client))
             }
@@ -213,6 +216,7 @@ public struct TransactionMachine: CoordinatorMachine {
         case .completion(let id): complete(id, &effects)
         case .idExpiry:
             effects.schedule(.idExpiry, after: rules.idExpiryInterval)
+            transactions.expireCharges(before: effects.now.wall.timestamp - rules.producerExpiration)
             let limit = effects.now.wall.timestamp - rules.idExpiration
             for id in transactions.filter({ !$1.state.isOpen && $1.updateTime <= limit }).map(\.key).sorted() {
                 effects.separate()

@@ -13,6 +13,8 @@ public struct TransactionRules: Sendable {
     public var maximumTimeout: Int64
     public var idExpiration: Int64
     public var idExpiryInterval: Int64
+    /// For how long a log remembers a silent producer.
+    var producerExpiration: Int64
     public var verifiesPartitions: Bool
     public var fencesConnections: Bool
     /// Lower producer ids were given out before the cluster was restored from a backup.
@@ -25,6 +27,7 @@ public struct TransactionRules: Sendable {
         maximumTimeout = settings[.transactionMaxTimeoutMs]
         idExpiration = settings[.transactionalIdExpirationMs]
         idExpiryInterval = settings[.transactionRemoveExpiredTransactionCleanupIntervalMs]
+        producerExpiration = settings[.producerIdExpirationMs]
         verifiesPartitions = settings[.transactionPartitionVerificationEnable]
         fencesConnections = settings[.transactionConnectionFencingEnable]
     }

@@ -4,11 +4,22 @@ import MartletQuotas
 
 /// The transactional ids of one coordinator. Changes can be reverted until they are committed.
 public struct TransactionTable: Sequence {
+    /// The partitions that the transactions of an id have had since some time, in milliseconds since 1970.
+    private struct UsedPartitions {
+        let since: Int64
+        var partitions: Set<TopicPartition> = []
+
+        /// Their entries here, and the producer's state in each of their logs.
+        var byteCount: Int { 256 * partitions.count }
+    }
+
     private var transactions = RevertibleDictionary<Name, Transaction>()
     /// The ids whose state is open.
     public private(set) var open: Set<Name> = []
     /// Counts the memory of each id.
     let ledger: StateLedger<Name>
+    /// They are not stored.
+    private var used: [Name: UsedPartitions] = [:]
 
     init(budget: StateBudget) { ledger = StateLedger(budget: budget) }
 
@@ -32,9 +43,32 @@ public struct TransactionTable: Sequence {
         return changes.map(\.id)
     }
 
+    /// Counts partitions against an id, also after their transaction has ended. Otherwise:
+    ///
+    /// 1. A client adds partitions to a transaction and writes nothing, so their leaders have nothing to refuse.
+    /// 2. The transaction's markers make each of the logs remember the producer.
+    /// 3. The client repeats that with new ids, which cost it only a few hundred bytes each.
+    mutating func charge(_ partitions: PartitionSet, to id: Name, at timestamp: Int64) {
+        var entry = used.removeValue(forKey: id) ?? UsedPartitions(since: timestamp)
+        let earlierBytes = entry.byteCount
+        entry.partitions.formUnion(partitions.all)
+        ledger.add(entry.byteCount - earlierBytes, to: id)
+        used[id] = entry
+    }
+
+    /// Ends the charges that began before a time. An id that is still in use is charged again by its next transactions.
+    mutating func expireCharges(before timestamp: Int64) {
+        for (id, entry) in used where entry.since < timestamp { endCharge(of: id) }
+    }
+
+    private mutating func endCharge(of id: Name) {
+        guard let entry = used.removeValue(forKey: id) else { return }
+        ledger.add(-entry.byteCount, to: id)
+    }
+
     private mutating func changed(_ id: Name, from old: Transaction?, to new: Transaction?) {
         ledger.add(TransactionTable.size(id, new) - TransactionTable.size(id, old), to: id)
-        if let new { ledger.assign(id, to: new.owner) }
+        if let new { ledger.assign(id, to: new.owner) } else { endCharge(of: id) }
         if new?.state.isOpen == true { open.insert(id) } else { open.remove(id) }
     }
 
