@@ -9,13 +9,14 @@ extension Controller {
     ///
     /// - Parameters:
     ///   - user: the sender, for `SettingAuthors`; nil for the broker itself.
+    ///   - limitsGroups: false for a mirror, which only repeats the settings that its source has stored.
     ///   - loggers: changes the levels of this broker's loggers, which are not stored.
     public func incrementalAlterConfigs(
-        _ request: IncrementalAlterConfigsRequest, from user: ActingUser? = nil,
+        _ request: IncrementalAlterConfigsRequest, from user: ActingUser? = nil, limitsGroups: Bool = true,
         loggers: ([IncrementalAlterConfigsRequest.AlterableConfig]) throws(ControllerError) -> Void
     ) -> ControllerResult<IncrementalAlterConfigsResponse> {
         var result = ControllerResult(reply: IncrementalAlterConfigsResponse())
-        var update = SettingsUpdate(self)
+        var update = SettingsUpdate(self, limitsGroups: limitsGroups)
         let sender = storableSender(user)
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
         for resource in request.resources {

@@ -11,11 +11,14 @@ package struct SettingsUpdate {
     private var changes: [ConfigurationRecord] = []
     private var authors: [SettingAuthorRecord] = []
     private var retention: RetentionCheck
+    private var groupLimit: GroupSettingsLimit?
     private var image: ClusterImage { controller.image }
 
-    package init(_ controller: Controller) {
+    /// - Parameter limitsGroups: whether `GroupSettingsLimit` applies.
+    package init(_ controller: Controller, limitsGroups: Bool = true) {
         self.controller = controller
         retention = RetentionCheck(controller)
+        groupLimit = limitsGroups ? GroupSettingsLimit(controller.image) : nil
     }
 
     /// Gives a resource these settings instead of its present ones, if `ConfigurationRules` and the rules for
@@ -24,6 +27,7 @@ package struct SettingsUpdate {
     {
         let before = image.configuration(of: resource)
         try ConfigurationRules(controller).check(resource, from: before, to: after)
+        try groupLimit?.accept(after, of: resource)
         try retention.accept(after, of: resource)
         for key in Set(before.keys).union(after.keys).sorted() { set(key, of: resource, to: after[key]) }
     }

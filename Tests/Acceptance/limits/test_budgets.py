@@ -317,6 +317,53 @@ def test_a_group_that_an_http_worker_creates_counts_against_its_user(secured):
     assert flood_groups(ann, "billing") == 1
 
 
+def test_a_small_user_goes_on_while_another_holds_more_than_the_budget(secured):
+    eve, ann = (secured.client("SASL_PLAINTEXT", user) for user in ("eve", "ann"))
+    assert commit(ann, "billing") == 0
+    set_budget(secured, 6 * BUDGET)
+    flood_groups(eve)
+    flood_producers(secured)
+    # A lower limit has the same effect as a failover that brings more state.
+    set_budget(secured, 2 * BUDGET)
+    assert min(used(secured, "groups"), used(secured, "producers")) > 2 * BUDGET
+    assert commit(eve, "another") == POLICY_VIOLATION
+    assert commit(ann, "billing", partition=1) == 0
+    assert flood_groups(ann, "report") == 1
+    assert write(idempotent(ann)) == {0}
+
+
+def test_an_http_worker_learns_that_its_group_is_refused(secured):
+    flood_groups(secured.client("SASL_PLAINTEXT", "eve") | {"client.id": "leaky"})
+    api = Api(secured).basic("eve", password_of("eve"))
+    response = api.request("POST", "/api/v1/topics/t/jobs", json.dumps({"group": "new", "waitMs": 10_000}))
+    assert response.status == 409 and "its budget for groups" in json.load(response)["detail"]
+    found = [finding["what"] for finding in refusals(secured.run("doctor", "--json"))]
+    assert any("User:eve" in each and "leaky" not in each for each in found), found
+
+
+def configure_groups(broker, names, value="earliest"):
+    """Sets one setting of each group, or removes it. Returns the error codes."""
+    configs = [{"name": "share.auto.offset.reset", "configOperation": 0 if value else 1, "value": value}]
+    resources = [{"resourceType": 32, "resourceName": name, "configs": configs} for name in names]
+    with contextlib.closing(Raw(broker)) as connection:
+        response = connection.call("IncrementalAlterConfigs", 1, resources=resources)
+    return [row["errorCode"] for row in response["responses"]]
+
+
+def test_the_size_of_a_groups_settings_is_bounded(broker):
+    assert configure_groups(broker, ["x" * 4_000, "x" * 5_000]) == [0, POLICY_VIOLATION]
+
+
+@pytest.mark.nightly
+def test_the_number_of_groups_with_settings_is_bounded(broker):
+    names = [f"group-{number}" for number in range(99_999)]
+    for start in range(0, len(names), 1_000):
+        assert set(configure_groups(broker, names[start : start + 1_000])) == {0}
+    assert configure_groups(broker, ["last", "new", "group-0"], "latest") == [0, POLICY_VIOLATION, 0]
+    assert configure_groups(broker, ["group-0"], None) == [0]
+    assert configure_groups(broker, ["new"]) == [0]
+
+
 def add_reminders(broker, topic, count):
     """Writes reminders for different keys, and behind them a job that is due."""
     clients.create_topic(broker, topic, 1)
@@ -372,6 +419,24 @@ def test_the_keys_of_a_users_queues_leave_room_for_others(secured):
         assert share_state(secured, group)["scheduled"] == 20_000
     secured.call("topic", "delete", "many", "few", "--yes")
     wait_until(lambda: used(secured, "queues") == 0)
+
+
+def test_many_small_queues_stay_within_the_budget_and_due_jobs_go_on(secured):
+    budget = 300_000
+    set_budget(secured, budget)
+    add_reminders(secured, "few", 200)
+    make_ordered(secured, "few")
+    await_due_job(secured, "eve", "few", "few")
+    add_reminders(secured, "many", 2_000)
+    for number in range(10):
+        make_ordered(secured, f"eve-{number}")
+        await_full_budget(secured, "eve", f"eve-{number}", "many")
+    assert used(secured, "queues") < budget
+
+    soon = [(queues.DELIVER_AT, str(queues.now_ms() + 500))]
+    for headers in (soon, []):
+        http_api.send(Producer(plain(secured)), "few", [{"key": "new", "value": "now", "headers": headers}])
+        await_due_job(secured, "eve", "few", "few")
 
 
 def test_ordered_queues_keep_their_keys_and_go_on_beyond_the_budget(secured):

@@ -75,7 +75,7 @@ public struct InFlightRecords {
 
     // The deferred records: see `InFlightRecords+Deferral.swift`.
     var keys: KeyQueues
-    /// With so many `keyBytes` the group reaches no further record with a key. The keys that it has stay, and go on.
+    /// With so many `keyBytes` the group reaches records with a key only when they are due, and a few at a time.
     public var maximumKeyBytes = Int.max
     var schedule = Schedule()
     /// The part of the last scan for new records that lies behind `nextOffset`.

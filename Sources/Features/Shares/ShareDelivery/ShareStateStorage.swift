@@ -79,7 +79,7 @@ public struct ShareStateStorage<Waiter> {
         case sendClaim(startOffset: Int64, creating: ShareClaimCreation)
         /// Start a timer; then `claimBackoffEnded`.
         case startClaimBackoff(milliseconds: Int64)
-        /// Wake all waiting fetches, so that they see `isGroupOfOtherKind`.
+        /// Wake all waiting fetches, so that they see `isGroupOfOtherKind` or `isOverBudget`.
         case wakeFetches
         case beginDeliveries(InFlightRecords)
         /// Wait until the tick's input is handled; then `beginWrite`.
@@ -111,7 +111,7 @@ public struct ShareStateStorage<Waiter> {
     /// Large states are written at no more than this rate.
     private static var bytesPerMillisecond: Int { Threshold.shareStateWrites.isSmall ? 16 : 4 << 10 }
     private static var backoffMs: Int64 { 100 }
-    private static var missingGroupBackoffMs: Int64 { 1_000 }
+    private static var refusalBackoffMs: Int64 { 1_000 }
 
     public private(set) var state = State.unclaimed
     public private(set) var writeState = WriteState.idle
@@ -120,6 +120,8 @@ public struct ShareStateStorage<Waiter> {
     public private(set) var isFailing = false
     /// Whether the last claim failed because the group's id belongs to a group that is no share group.
     public private(set) var isGroupOfOtherKind = false
+    /// Whether the last claim failed because the budget for groups has no room for the state.
+    public private(set) var isOverBudget = false
     /// When the last write was sent.
     public private(set) var lastWriteTime = MonotonicTime.zero
 
@@ -190,6 +192,7 @@ public struct ShareStateStorage<Waiter> {
     ) -> [Effect] {
         guard case .claiming(let attempted) = state else { return [] }
         isGroupOfOtherKind = attempted == .group && error == .groupIdNotFound
+        isOverBudget = error == .policyViolation
         guard let value, var records = try? InFlightRecords(value, now: now, wall: wall) else {
             return claimFailed(error)
         }
@@ -227,11 +230,11 @@ public struct ShareStateStorage<Waiter> {
         } else if error == .fencedLeaderEpoch {
             let message = "the state of a share group belongs to a newer leader: it gets no records here"
             effects.append(.warn(message, error))
-        } else if error == .policyViolation {
+        } else if isOverBudget {
             effects.append(.warn("a share group gets no records: the budget for groups is used up", error))
         }
-        if isGroupOfOtherKind { effects.append(.wakeFetches) }
-        let delay = error == .groupIdNotFound ? Self.missingGroupBackoffMs : Self.backoffMs
+        if isGroupOfOtherKind || isOverBudget { effects.append(.wakeFetches) }
+        let delay = error == .groupIdNotFound || isOverBudget ? Self.refusalBackoffMs : Self.backoffMs
         effects.append(.startClaimBackoff(milliseconds: delay))
         return effects
     }

@@ -33,7 +33,8 @@ package struct RefusedWrite: Equatable {
     init?(policyViolationIn reply: Reply) {
         switch reply.key {
         case .joinGroup, .syncGroup, .consumerGroupHeartbeat, .shareGroupHeartbeat, .streamsGroupHeartbeat,
-            .streamsGroupTopologyDescriptionUpdate, .offsetCommit, .txnOffsetCommit, .alterShareGroupOffsets:
+            .streamsGroupTopologyDescriptionUpdate, .offsetCommit, .txnOffsetCommit, .alterShareGroupOffsets,
+            .shareFetch:
             self.init(topic: nil, error: .policyViolation, reason: StateKind.groups.refusalMessage)
         case .initProducerId, .addOffsetsToTxn:
             self.init(topic: nil, error: .policyViolation)

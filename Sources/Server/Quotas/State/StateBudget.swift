@@ -5,6 +5,10 @@ public import Synchronization
 /// A user's share is a part of the *available* amount, which is the limit without what all others hold. So a user who
 /// takes all of its share still leaves some to the next one, however many users there are.
 ///
+/// State that was never admitted here, as after a failover, can leave nothing. A budget with a *reserve* then still
+/// makes an eighth of the limit available to each user with a login. The reserve is as large as the limit. Only the first
+/// eighth that each user holds counts against it, so neither one large user nor state without an owner can use it up.
+///
 /// A budget only counts and advises. Its caller asks before it lets a request add state, and counts whatever state
 /// there is, also beyond the limit. Shards do not wait for each other, so each may exceed a share by one request.
 public final class StateBudget: Sendable {
@@ -17,11 +21,17 @@ public final class StateBudget: Sendable {
     /// Each user has one counter in each row, and holds at most the lower of the two. The chance that two given users
     /// share both counters, and so their part of the budget, is one in a million.
     private let counters = InlineArray<2_048, Atomic<Int>> { _ in Atomic(0) }
+    private let hasReserve: Bool
 
-    /// - Parameter limit: in the unit in which the caller counts, such as bytes.
-    public init(limit: Int) { atomicLimit = Atomic(limit) }
+    /// - Parameters:
+    ///   - limit: in the unit in which the caller counts, such as bytes.
+    ///   - hasReserve: whether users who hold little are admitted beyond the limit.
+    public init(limit: Int, hasReserve: Bool = false) {
+        atomicLimit = Atomic(limit)
+        self.hasReserve = hasReserve
+    }
 
-    /// The amount beyond which nothing is admitted.
+    /// The amount beyond which only the reserve admits anything.
     @inlinable public var limit: Int {
         get { atomicLimit.load(ordering: .relaxed) }
         set { atomicLimit.store(newValue, ordering: .relaxed) }
@@ -46,8 +56,7 @@ public final class StateBudget: Sendable {
     /// Whether a user may create a new group, producer or transactional id: it holds less than half of what is
     /// available. The other half is kept for the growth of the existing ones, and for those that a failover brings.
     public func admitsNewItem(of owner: StateOwner) -> Bool {
-        let held = held(by: owner)
-        return held < available(besides: held) / 2
+        held(by: owner) < available(to: owner) / 2
     }
 
     /// Whether a further amount fits into a user's share, which is three quarters of what is available. Clients without
@@ -63,10 +72,17 @@ public final class StateBudget: Sendable {
         return size + max(growthWhileAmple, growthWhileItFitsTwice)
     }
 
+    /// How much a user's small items may still grow together. They may exceed its share by an eighth of what is
+    /// available, which its large items cannot take.
+    public func roomForSmallItems(of owner: StateOwner) -> Int {
+        // The limit may be `Int.max`.
+        min(room(of: owner), limit / 2) + available(to: owner) / 8
+    }
+
     /// The unused part of a user's share. It is negative if the user holds more.
     private func room(of owner: StateOwner) -> Int {
         let held = held(by: owner)
-        let available = available(besides: held)
+        let available = available(to: owner)
         let share = owner == .anonymous ? available : available - available / 4
         return share - held
     }
@@ -78,9 +94,24 @@ public final class StateBudget: Sendable {
         return min(counters[first].load(ordering: .relaxed), counters[second].load(ordering: .relaxed))
     }
 
-    private func available(besides held: Int) -> Int {
-        let ofOthers = max(used - held, 0)
-        return limit - ofOthers
+    private func available(to owner: StateOwner) -> Int {
+        let held = held(by: owner)
+        let leftByOthers = limit - max(used - held, 0)
+        let guaranteed = limit / 8
+        guard hasReserve, owner != .anonymous, leftByOthers < guaranteed else { return leftByOthers }
+        let reservedByOthers = heldByUsers(countingEachUpTo: guaranteed) - min(held, guaranteed)
+        return min(guaranteed, limit - reservedByOthers)
+    }
+
+    /// Users who share a counter count as one in its row, so the higher sum is the closer one.
+    private func heldByUsers(countingEachUpTo maximum: Int) -> Int {
+        var firstRow = 0
+        var secondRow = 0
+        for index in 0..<Self.countersPerRow {
+            firstRow += min(counters[index].load(ordering: .relaxed), maximum)
+            secondRow += min(counters[Self.countersPerRow + index].load(ordering: .relaxed), maximum)
+        }
+        return max(firstRow, secondRow)
     }
 
     private static func counterIndexes(of owner: StateOwner) -> (first: Int, second: Int) {

@@ -25,10 +25,10 @@ public struct StateBudgets: Sendable {
 
     /// - Parameter limit: the bytes of each budget.
     public init(limit: Int) {
-        groups = StateBudget(limit: limit)
-        producers = StateBudget(limit: limit)
-        transactions = StateBudget(limit: limit)
-        queues = StateBudget(limit: limit)
+        groups = StateBudget(limit: limit, hasReserve: true)
+        producers = StateBudget(limit: limit, hasReserve: true)
+        transactions = StateBudget(limit: limit, hasReserve: true)
+        queues = StateBudget(limit: limit, hasReserve: true)
     }
 
     public subscript(kind: StateKind) -> StateBudget {

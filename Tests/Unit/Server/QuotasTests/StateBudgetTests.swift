@@ -64,6 +64,27 @@ import Testing
         #expect(flood(ledger, as: eve).count == 80)
     }
 
+    @Test func neitherALargeUserNorStateWithoutAnOwnerUsesUpTheReserve() {
+        let ledger = StateLedger<Int>(budget: StateBudget(limit: 1_600, hasReserve: true))
+        ledger.budget.add(50_000, for: eve)
+        ledger.budget.add(50_000, for: .anonymous)
+        #expect([eve, .anonymous, ann].map { flood(ledger, as: $0).count } == [0, 0, 10])
+        #expect(ledger.admits(0, for: ann))
+    }
+
+    @Test func theReserveIsBoundedForAnyNumberOfUsers() {
+        let ledger = StateLedger<Int>(budget: StateBudget(limit: 1_600, hasReserve: true))
+        ledger.budget.add(50_000, for: .anonymous)
+        for number in 0..<500 { flood(ledger, as: StateOwner(.user("user-\(number)"))) }
+        #expect(ledger.byteCount == 1_600)
+    }
+
+    @Test func smallItemsMayExceedAShareByAnEighth() {
+        budget.add(1_200, for: eve)
+        #expect(!budget.hasRoom(for: 1, of: eve))
+        #expect(budget.roomForSmallItems(of: eve) == 200)
+    }
+
     @Test(arguments: [0, 700, 1_000])
     func theLargestSizeOfAnItemIsWhereALedgerStopsIt(heldBesides: Int) {
         let ledger = StateLedger<Int>(budget: budget)

@@ -26,6 +26,9 @@ extension InFlightRecords {
         return keys.queues.count * bytesPerQueue + scheduledCount * bytesPerScheduledRecord
     }
 
+    /// Whether new records wait while the keys have reached `maximumKeyBytes`.
+    public var isStoppedByBudget: Bool { unreached != nil && deferralRules.isOrdered && keyBytes >= maximumKeyBytes }
+
     /// When the first scheduled record is due. The time has passed if that record waits for room among the admitted.
     public var firstDueTime: WallTime? { nextDueTime(after: .distantPast) }
 
@@ -169,7 +172,8 @@ extension InFlightRecords {
     private mutating func reach(_ record: ScannedRecord, _ admission: inout Admission) -> Bool {
         let entry = KeyQueue.Entry(offset: record.offset, time: deferralRules.delays.deliveryTime(of: record))
         if deferralRules.isOrdered, let key = record.key {
-            guard keys.hasRoom(for: key), keyBytes < maximumKeyBytes else { return false }
+            let fitsBudget = keyBytes < maximumKeyBytes || keys.isExemptFromBudget(entry, wall: admission.wall)
+            guard fitsBudget, keys.hasRoom(for: key) else { return false }
             keys.append(entry, to: key)
             admitNextRecordsOfKeys(&admission)
             return true
@@ -238,7 +242,7 @@ extension InFlightRecords {
         if keys.scheduled.isFull {
             return "\(keys.scheduled.count) records with a key are scheduled, which is the limit"
         }
-        if deferralRules.isOrdered, keyBytes >= maximumKeyBytes {
+        if isStoppedByBudget {
             return "the group's user or the broker has used up its budget for queues (martlet.state.max.bytes)"
         }
         return hasRoomForRange ? nil : "\(ranges.count) ranges of records are dead or retrying, which is the limit"

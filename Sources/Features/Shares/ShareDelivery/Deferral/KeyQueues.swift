@@ -122,6 +122,13 @@ struct KeyQueues {
         return queues[key] != nil || !scheduled.isScanning
     }
 
+    /// Whether a record may join its key although the budget is full: it is due, and few keys have a current record.
+    func isExemptFromBudget(_ entry: KeyQueue.Entry, wall: WallTime) -> Bool {
+        let guaranteedKeysInFlight = 16
+        if let record = entry.scheduled, !isDue(record, wall: wall) { return false }
+        return keysByOffset.count < guaranteedKeysInFlight
+    }
+
     /// Adds a record that the group has just reached to a key that `hasRoom`.
     mutating func append(_ entry: KeyQueue.Entry, to key: KeyHash) {
         openQueue(of: key)

@@ -3,6 +3,7 @@ import MartletBytes
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletPartitions
+import MartletQuotas
 import MartletRuntime
 import MartletShareDelivery
 
@@ -91,6 +92,7 @@ enum ShareFetchHandler {
         return Response.PartitionData(
             partitionIndex: row.key.partition,
             errorCode: row.records.error,
+            errorMessage: row.records.error == .policyViolation ? StateKind.groups.refusalMessage : nil,
             acknowledgeErrorCode: row.acknowledgeError?.code ?? ErrorCode.none,
             acknowledgeErrorMessage: row.acknowledgeError?.message,
             currentLeader: Response.LeaderIdAndEpoch(leaderId: leader.id, leaderEpoch: leader.epoch),

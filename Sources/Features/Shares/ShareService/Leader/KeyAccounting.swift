@@ -2,8 +2,8 @@ import MartletQuotas
 
 /// Counts the keys of one share partition against the broker's budget for queues, and the share of the group's owner.
 struct KeyAccounting {
-    /// A partition may always have about 100 keys. So a queue without a backlog of keys goes on, whatever others hold.
-    private static let guaranteedBytes = 32 << 10
+    /// Up to this size, which is about 200 scheduled jobs, a partition is a small item of the budget.
+    private static let smallBytes = 64 << 10
 
     private let budget: StateBudget
     private var owner = StateOwner.anonymous
@@ -12,7 +12,12 @@ struct KeyAccounting {
     init(budget: StateBudget) { self.budget = budget }
 
     /// The memory up to which the partition may add keys now.
-    var maximumBytes: Int { max(budget.largestSize(ofItemWith: byteCount, of: owner), Self.guaranteedBytes) }
+    var maximumBytes: Int {
+        let withinShare = budget.largestSize(ofItemWith: byteCount, of: owner)
+        guard withinShare < Self.smallBytes else { return withinShare }
+        let asSmallItem = min(byteCount + budget.roomForSmallItems(of: owner), Self.smallBytes)
+        return max(withinShare, asSmallItem)
+    }
 
     mutating func assign(to newOwner: StateOwner) {
         budget.add(-byteCount, for: owner)

@@ -1,6 +1,7 @@
 import MartletBrokerCore
 import MartletBytes
 import MartletCollections
+import MartletController
 import MartletCoordination
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -8,6 +9,7 @@ import MartletLogStorage
 import MartletLogging
 import MartletMetadata
 import MartletPartitions
+import MartletQuotas
 import MartletReplication
 import MartletRuntime
 import MartletShareDelivery
@@ -20,7 +22,8 @@ final class ShareHost {
     let environment: ShareEnvironment
     private var partitions: [Name: [TopicIDPartition: SharePartition]] = [:]
     private let readQueue: ReadQueue
-    private var count = 0
+    /// Counts the entries of `partitions`.
+    private let budget = StateBudget(limit: ShareHost.maximumPartitions)
     private var isSweepScheduled = false
     private var isStopped = false
 
@@ -81,12 +84,15 @@ final class ShareHost {
             case .failure(let refused):
                 failed.append(SharedRecords(key: key, error: refused.error))
             case .success(let hosted):
-                guard let partition = open(hosted, for: order.member.group) else { continue }
+                guard let partition = open(hosted, for: order.member.group, by: order.user) else { continue }
                 partition.registerFetch(by: order.member, as: order.user, hasNewPartitions: order.hasNewPartitions)
                 opened.append(partition)
                 // A member with a session learns this from its heartbeats.
                 if partition.storage.isGroupOfOtherKind, order.member.isSessionless {
                     failed.append(SharedRecords(key: key, error: .inconsistentGroupProtocol))
+                }
+                if partition.storage.isOverBudget, order.member.isSessionless {
+                    failed.append(SharedRecords(key: key, error: .policyViolation))
                 }
             }
         }
@@ -195,25 +201,27 @@ final class ShareHost {
         return partition
     }
 
-    /// Finds or makes a share partition. Returns nil if the shard has stopped, or has too many.
-    private func open(_ hosted: HostedPartition, for group: Name) -> SharePartition? {
+    /// Finds or makes a share partition. Returns nil if the shard has stopped, or if it or the user has too many.
+    private func open(_ hosted: HostedPartition, for group: Name, by user: ActingUser? = nil) -> SharePartition? {
         if let partition = existing(hosted.key, of: group) { return partition }
         guard !isStopped else { return nil }
-        guard count < Self.maximumPartitions else {
+        let opener = user.map { StateOwner($0.principal) } ?? .anonymous
+        guard budget.hasRoom(for: 1, of: opener) else {
             environment.log.warning(
                 "too many partitions of share groups are in use", at: environment.loop.now,
-                metadata: ["count": .init(count)])
+                metadata: ["count": .init(budget.used), "group": "\(group)"])
             return nil
         }
-        let partition = SharePartition(group: group, hosted: hosted, environment: environment)
+        let partition = SharePartition(group: group, hosted: hosted, opener: opener, environment: environment)
         let closedPredecessor = partitions[group, default: [:]].updateValue(partition, forKey: hosted.key)
-        if closedPredecessor == nil { count += 1 }
+        if let closedPredecessor { budget.add(-1, for: closedPredecessor.opener) }
+        budget.add(1, for: opener)
         scheduleSweep()
         return partition
     }
 
     private func scheduleSweep() {
-        guard count > 0, !isSweepScheduled else { return }
+        guard !partitions.isEmpty, !isSweepScheduled else { return }
         isSweepScheduled = true
         environment.loop.schedule(after: .seconds(1)) { [self] in sweep() }
     }
@@ -223,7 +231,7 @@ final class ShareHost {
         for partition in all where partition.isClosed {
             partitions[partition.group]?[partition.hosted.key] = nil
             if partitions[partition.group]?.isEmpty == true { partitions[partition.group] = nil }
-            count -= 1
+            budget.add(-1, for: partition.opener)
         }
         isSweepScheduled = false
         scheduleSweep()

@@ -31,6 +31,8 @@ final class SharePartition: PartitionSubscriber {
     let group: Name
     let hosted: HostedPartition
     let environment: ShareEnvironment
+    /// The user against whose share of the shard's partitions this one counts.
+    let opener: StateOwner
     private(set) var rules: ShareRules
     /// The deliveries, while `storage` is in the state `claimed`.
     private(set) var records: InFlightRecords?
@@ -55,9 +57,10 @@ final class SharePartition: PartitionSubscriber {
     /// Runs until the next lock or pause ends, or the next record is due.
     private var timer: (deadline: MonotonicTime, token: DeadlineToken)?
 
-    init(group: Name, hosted: HostedPartition, environment: ShareEnvironment) {
+    init(group: Name, hosted: HostedPartition, opener: StateOwner, environment: ShareEnvironment) {
         self.group = group
         self.hosted = hosted
+        self.opener = opener
         self.environment = environment
         rules = environment.settings.rules(of: group)
         keyAccounting = KeyAccounting(budget: environment.view.context.budgets.queues)
@@ -390,7 +393,10 @@ final class SharePartition: PartitionSubscriber {
     /// Expires waiters and silent members, and closes the partition if nothing needs it. It is called every second.
     func sweep() {
         // A download for which the cache had no room has not begun, so nothing would announce its end.
-        if awaitsDownload || records?.hasDeferredRecords == true { changeRecords { $0.refreshReports(wall: wall) } }
+        // Nothing announces room in the budget either.
+        if awaitsDownload || records?.hasDeferredRecords == true || records?.isStoppedByBudget == true {
+            changeRecords { $0.refreshReports(wall: wall) }
+        }
         expireWaiters()
         contenders.removeSilentMembers(now: now)
         // The remaining members may hold more locks now.
