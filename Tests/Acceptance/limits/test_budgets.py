@@ -396,6 +396,7 @@ def await_full_budget(broker, user, group, topic):
     assert "its budget for queues" in wait_for_value(problem, bool)
 
 
+@pytest.mark.nightly
 def test_the_keys_of_a_users_queues_leave_room_for_others(secured):
     budget = 4_000_000
     set_budget(secured, budget)
@@ -421,6 +422,7 @@ def test_the_keys_of_a_users_queues_leave_room_for_others(secured):
     wait_until(lambda: used(secured, "queues") == 0)
 
 
+@pytest.mark.nightly
 def test_many_small_queues_stay_within_the_budget_and_due_jobs_go_on(secured):
     budget = 300_000
     set_budget(secured, budget)
