@@ -104,15 +104,21 @@ public struct GroupRules: Sendable {
         }
         self.migration = migration
         for kind in GroupKind.allCases { defaults[kind] = Overridable(GroupSettings(live), kind: kind) }
-        for (group, own) in groups {
-            let settings = GroupSettings(live, own: own)
-            if !settings[.errorsDeadletterqueueTopicName].isEmpty {
-                redriveGroups.insert(Name(redriveProgressGroup(of: group.text)))
-            }
-            if own.keys.contains(where: isShareGroupSetting) { reservedForShareGroups.insert(group) }
-            for kind in GroupKind.allCases where own.keys.contains(where: { $0.hasPrefix(kind.rawValue) }) {
-                overrides[group, default: [:]][kind] = Overridable(settings, kind: kind)
-            }
+        for (group, own) in groups { setSettings(of: group, to: own, inheriting: live) }
+    }
+
+    /// Replaces the settings that one group has of its own.
+    public mutating func setSettings(of group: Name, to own: [String: String], inheriting live: LiveSettings) {
+        let progressGroup = Name(redriveProgressGroup(of: group.text))
+        redriveGroups.remove(progressGroup)
+        reservedForShareGroups.remove(group)
+        overrides[group] = nil
+
+        let settings = GroupSettings(live, own: own)
+        if !settings[.errorsDeadletterqueueTopicName].isEmpty { redriveGroups.insert(progressGroup) }
+        if own.keys.contains(where: isShareGroupSetting) { reservedForShareGroups.insert(group) }
+        for kind in GroupKind.allCases where own.keys.contains(where: { $0.hasPrefix(kind.rawValue) }) {
+            overrides[group, default: [:]][kind] = Overridable(settings, kind: kind)
         }
     }
 

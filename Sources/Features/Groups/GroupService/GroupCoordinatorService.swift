@@ -77,7 +77,7 @@ package final class GroupCoordinatorService: ShardService {
 
     private func makeMachine(for partition: Int32) -> GroupMachine {
         GroupMachine(
-            image: view.image, rules: view.groupRules, budget: view.context.budgets.groups, patterns: Re2Patterns(),
+            image: view.image, rules: groupRules, budget: view.context.budgets.groups, patterns: Re2Patterns(),
             offload: { [unowned self] in run($0, for: partition) },
             observer: { [unowned loop, notices] in notices.record($0, at: loop.now) })
     }
@@ -104,11 +104,23 @@ package final class GroupCoordinatorService: ShardService {
 
     package func metadataChanged(_ delta: ClusterDelta) {
         if delta.changedConfigurations.contains(where: { $0.kind != .topic }) {
-            groupRules = view.groupRules
+            updateRules(of: delta.changedConfigurations)
             groups.send(.rulesChanged(groupRules))
         }
         guard !delta.changedTopics.isEmpty || !delta.removedTopics.isEmpty else { return }
         groups.send(.metadataChanged(delta.image, removedTopics: Set(delta.removedTopics.values.map { Name($0) })))
+    }
+
+    /// Reading the settings of all groups takes seconds if there are very many, so only a change of the brokers' does that.
+    private func updateRules(of changed: Set<ConfigurationResource>) {
+        guard changed.isDisjoint(with: [.allBrokers, .broker(view.nodeID)]) else {
+            groupRules = view.groupRules
+            return
+        }
+        let live = view.liveSettings
+        for resource in changed where resource.kind == .group {
+            groupRules.setSettings(of: resource.name, to: view.image.configuration(of: resource), inheriting: live)
+        }
     }
 
     // MARK: Metrics

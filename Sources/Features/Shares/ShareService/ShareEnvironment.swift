@@ -56,12 +56,14 @@ final class ShareEnvironment {
 }
 
 /// The settings of the broker and of all groups, as far as they concern deliveries.
-struct ShareSettings {
+final class ShareSettings {
     /// In milliseconds: how long a response waits for its state to be stored.
     let writeTimeout: Int64
     let maximumRequestBytes: Int
     let deadLetterPrefix: String
     let createsDeadLetterTopics: Bool
+    private let view: ClusterView
+    private let live: LiveSettings
     private let standard: ShareRules
     private var overrides: [Name: ShareRules] = [:]
 
@@ -72,14 +74,32 @@ struct ShareSettings {
         deadLetterPrefix = live[.errorsDeadletterqueueTopicNamePrefix]
         createsDeadLetterTopics = live[.errorsDeadletterqueueAutoCreateTopicsEnable]
         standard = ShareRules(GroupSettings(live))
-        for resource in view.image.configuredResources where resource.kind == .group {
-            let own = view.image.configuration(of: resource)
-            overrides[resource.name] = ShareRules(GroupSettings(live, own: own))
-        }
+        self.live = live
+        self.view = view
     }
 
-    func rules(of group: Name) -> ShareRules { overrides[group] ?? standard }
+    /// A group's own settings are read when they are first needed. Reading those of all groups after each change would
+    /// hold up the shard for seconds, if there are very many.
+    func rules(of group: Name) -> ShareRules {
+        if let known = overrides[group] { return known }
+        let own = ownSettings(of: group)
+        guard !own.isEmpty else { return standard }
+        let rules = ShareRules(GroupSettings(live, own: own))
+        overrides[group] = rules
+        return rules
+    }
+
+    func ownSettings(of group: Name) -> [String: String] {
+        view.image.configuration(of: ConfigurationResource(kind: .group, name: group))
+    }
+
+    /// The name of the mirror that sets a group's settings and position; empty if none does.
+    func mirror(of group: Name) -> String { GroupSettings(live, own: ownSettings(of: group))[.shareMirror] }
 
     /// The groups that keep the order of keys, sorted.
-    var orderedGroups: [Name] { overrides.filter(\.value.deferral.isOrdered).keys.sorted() }
+    var orderedGroups: [Name] {
+        let groups = view.image.configuredResources.filter { $0.kind == .group }.map(\.name)
+        let candidates = groups.filter { ownSettings(of: $0)[GroupSetting.shareOrder.name] != nil }
+        return candidates.filter { rules(of: $0).deferral.isOrdered }.sorted()
+    }
 }

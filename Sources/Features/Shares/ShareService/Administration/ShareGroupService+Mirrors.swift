@@ -1,7 +1,6 @@
 import MartletBrokerCore
 import MartletBytes
 import MartletCollections
-import MartletConfiguration
 import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -14,7 +13,8 @@ extension ShareGroupService {
     package func checkNewPartitions(
         of topics: [String], forMirror mirror: String, completion: @escaping ([String: ControllerError]) -> Void
     ) {
-        let localGroups = environment.settings.orderedGroups.filter { environment.mirror(of: $0) != mirror }
+        guard !topics.isEmpty else { return completion([:]) }
+        let localGroups = environment.settings.orderedGroups.filter { environment.settings.mirror(of: $0) != mirror }
         let check = OrderedTopicCheck(environment: environment, groups: localGroups, isVisible: { _ in false })
         check.run(on: topics, completion: completion)
     }
@@ -27,7 +27,9 @@ extension ShareGroupService {
         among names: [String], forMirror mirror: String, completion: @escaping ([String]?) -> Void
     ) {
         let groups = names.map { Name($0) }
-        let unconfigured = groups.filter { !environment.ownSettings(of: $0).keys.contains(where: isShareGroupSetting) }
+        let unconfigured = groups.filter {
+            !environment.settings.ownSettings(of: $0).keys.contains(where: isShareGroupSetting)
+        }
         environment.listTopics(of: unconfigured) { [self] results in
             guard results.allSatisfy({ $0.result.errorCode == .none }) else { return completion(nil) }
             let image = environment.view.image
@@ -36,14 +38,5 @@ extension ShareGroupService {
             }
             completion(local.map(\.group.text))
         }
-    }
-}
-
-extension ShareEnvironment {
-    /// The name of the mirror that sets a group's settings and position; empty if none does.
-    func mirror(of group: Name) -> String { GroupSettings(.defaults, own: ownSettings(of: group))[.shareMirror] }
-
-    fileprivate func ownSettings(of group: Name) -> [String: String] {
-        view.image.configuration(of: ConfigurationResource(kind: .group, name: group))
     }
 }

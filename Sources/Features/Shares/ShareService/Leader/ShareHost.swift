@@ -179,7 +179,7 @@ final class ShareHost {
     /// 3. After the promotion they come early or out of order, or are dead.
     private func awaitsPromotion(_ group: Name, in hosted: HostedPartition) -> Bool {
         guard environment.view.image.mirrors.topics[hosted.topicID]?.isPromoted == false else { return false }
-        return !environment.mirror(of: group).isEmpty
+        return !environment.settings.mirror(of: group).isEmpty
     }
 
     private func describe(_ hosted: HostedPartition, for group: Name, comparingWith stored: SharePartitionValue?)
