@@ -233,7 +233,10 @@ package final class ClusterSession {
                 transactional id, or 'martlet txn abort' ended it.
                 """
         case .broker(.nonEmptyGroup), .broker(.groupSubscribedToTopic):
-            return "Stop its members and HTTP workers first; '\(hint("martlet group describe"))' shows them."
+            return """
+                Stop its members first; '\(hint("martlet group describe"))' shows them. For a queue, also stop its HTTP \
+                workers, and wait until their locks have ended.
+                """
         case .broker(.invalidReplicationFactor):
             return """
                 Each replica needs a broker of its own; '\(hint("martlet cluster brokers"))' shows them. Add one, or create \

@@ -169,3 +169,14 @@ def test_a_dead_job_that_came_again_after_the_promotion_is_not_redriven(source, 
     mirrors.promote(target)
     acknowledge(target, accept=take(target, 2))
     assert "sent 0 records" in call(target, "group", "redrive", "workers", "--execute")
+
+
+@nightly
+def test_a_selected_queue_brings_the_progress_of_its_redrives(source, target):
+    queue = queues.Queue(source)
+    queue.add([0])
+    queues.reject(queue, 1)
+    queues.redrive(queue, "--execute")
+    mirrors.create(source, target, "*", "--group", "workers")
+    mirrors.promote(target)
+    assert "would send 0 records" in call(target, "group", "redrive", "workers")

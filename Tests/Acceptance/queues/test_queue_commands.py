@@ -106,6 +106,8 @@ def test_a_declared_queue_is_changed_and_deleted(broker):
     assert "--allow shorter-retention" in apply(broker, declare("group: workers, retention: 1d"), status=1).stderr
 
     assert "no queue with the group" in apply(broker, declare("state: absent"), "--allow", "deletion", status=1).stderr
+    other_letters = declare("group: workers, deadLetterTopic: dlq.other, state: absent")
+    assert "dead letters to dlq.jobs" in apply(broker, other_letters, "--allow", "deletion", status=1).stderr
     absent = declare("group: workers, state: absent")
     call(broker, "group", "reset-offsets", "audit", "--topic", "jobs", "--to-earliest", "--execute")
     assert "group audit also reads topic jobs" in apply(broker, absent, "--allow", "deletion", status=1).stderr

@@ -57,10 +57,11 @@ package final class QueueDeletion {
 
     private func checkSettings(completion: @escaping AdminCompletion<Void>) {
         let read = orFail(completion) { [self] (settings: [String: String]) in
-            let isQueue = settings[NewQueue.deadLetterTopicSetting] == deadLetterTopic
-            completion(
-                isQueue
-                    ? .success(()) : refusal("\(name) is no queue whose group \(group) writes to \(deadLetterTopic)"))
+            switch settings[NewQueue.deadLetterTopicSetting] {
+            case deadLetterTopic: completion(.success(()))
+            case nil: completion(refusal("\(name) is no queue with a dead-letter topic"))
+            case let other?: completion(refusal("group \(group) writes to \(other), and not to \(deadLetterTopic)"))
+            }
         }
         let named = orFail(completion) { [self] (topic: String) in
             deadLetterTopic = topic

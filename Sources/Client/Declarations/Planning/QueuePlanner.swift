@@ -39,6 +39,11 @@ struct QueuePlanner {
         if existing.settings.isEmpty, cluster.topics[queue.topic] != nil {
             return "the topic \(queue.topic) is no queue with the group \(queue.group)"
         }
+        if let letters = existing.settings[GroupSetting.errorsDeadletterqueueTopicName.name],
+            letters != queue.deadLetterTopic
+        {
+            return "the group \(queue.group) writes its dead letters to \(letters); give that as deadLetterTopic"
+        }
         if let use = existing.otherUse { return "the queue \(queue.topic) cannot be deleted, since \(use)" }
         return nil
     }

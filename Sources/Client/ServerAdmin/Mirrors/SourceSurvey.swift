@@ -83,7 +83,9 @@ public struct SourceSurvey {
         let listed = orFail(completion) { (all: [ListedGroup]) in
             let matching = all.filter { patterns.matches($0.name) }
             let shared = Set(matching.filter { $0.type?.lowercased() == "share" }.map(\.name))
-            let others = Set(matching.map(\.name)).subtracting(shared)
+            // Without the progress of its redrives, a queue would get the dead jobs again that were sent back before.
+            let progressGroups = Set(shared.map(redriveProgressGroup)).intersection(all.map(\.name))
+            let others = progressGroups.union(matching.map(\.name)).subtracting(shared)
             let configured = orFail(completion) { (names: [String]) in
                 // A share group has its settings before its first worker creates it.
                 let candidates = shared.union(names.filter(patterns.matches)).subtracting(others)
