@@ -32,11 +32,7 @@ struct ExpectedReport {
 
         deleted = Self.deletedCounts(in: partition)
 
-        // The age is that of the first job that waits for a worker. One behind a dead job waits for an operator.
-        let dead = partition.jobs.filter(\.mayBlockKey)
-        let firstLagging = certain.first { job in
-            !possiblyScheduled.contains { $0 === job } && !dead.contains(where: job.follows)
-        }
+        let firstLagging = certain.first { job in !possiblyScheduled.contains { $0 === job } }
         if let firstLagging, partition.unreachedGapCount(below: firstLagging.record.offset) == 0 {
             oldest = possible.filter { $0.record.offset <= firstLagging.record.offset }
         } else {
@@ -79,10 +75,5 @@ extension ModelJob {
     /// Whether it comes after another job of its partition, and has the same key.
     fileprivate func follows(_ other: ModelJob) -> Bool {
         record.key != nil && record.key == other.record.key && record.offset > other.record.offset
-    }
-
-    fileprivate var mayBlockKey: Bool {
-        guard let diedAt = letterTimes.last else { return false }
-        return !endings.contains { $0.cause != .deadLetter && $0.isCertain && $0.validSince > diedAt }
     }
 }

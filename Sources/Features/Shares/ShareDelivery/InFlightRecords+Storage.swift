@@ -93,7 +93,7 @@ extension InFlightRecords {
         value.blockingCount = count { $0.isBlocking }
         value.scheduledCount = deferred.scheduledCount
         let firstLagging = ranges.first { !$0.isBlocking }?.offsets.lowerBound ?? nextOffset
-        value.lagStartOffset = hasDeferredRecords ? firstLagging : -1
+        value.lagStartOffset = hasDeferredRecords ? min(firstLagging, deferred.lagStartOffset) : -1
     }
 
     /// The ranges as the next leader finds them. An acquired record is available to it, and its present delivery does not count. One

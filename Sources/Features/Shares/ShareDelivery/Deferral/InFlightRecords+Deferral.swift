@@ -264,14 +264,16 @@ extension InFlightRecords {
         }
         for queue in keys.queues.values {
             report.startOffset = min(report.startOffset, queue.redeliveries.first ?? .max)
+            report.lagStartOffset = min(report.lagStartOffset, queue.redeliveries.first ?? .max)
             report.lagCount &+= Int64(queue.redeliveries.count)
-            guard queue.hasWaitingRecords else { continue }
-            report.startOffset = min(report.startOffset, queue.waitingOffsets?.lowerBound ?? .max)
+            guard let firstWaiting = queue.waitingOffsets?.lowerBound else { continue }
+            report.startOffset = min(report.startOffset, firstWaiting)
             if queue.current == nil, let due = queue.dueTime, due > wall {
                 report.scheduledCount &+= queue.waitingCount
                 report.nextDueTime = min(report.nextDueTime ?? due, due)
             } else {
                 report.lagCount &+= queue.waitingCount
+                report.lagStartOffset = min(report.lagStartOffset, firstWaiting)
             }
         }
         return report
@@ -318,6 +320,8 @@ private struct Admission {
 public struct DeferralReport {
     /// No deferred record has a lower offset.
     var startOffset = Int64.max
+    /// The first record that waits for its turn in a key, and so counts as lag.
+    var lagStartOffset = Int64.max
     /// The records that wait for their time, or behind a record of their key that does.
     public var scheduledCount: Int64 = 0
     /// The others, which wait for the workers.
