@@ -447,7 +447,8 @@ let clientTargets: [Target] = [
             "PlainText", "Runtime", "SASL", "Scrubbing", "TextFormats",
         ], release: .size),
     library(
-        "Client/Declarations", ["Authorization", "Bytes", "MartletConfiguration", "Metadata", "Networking"],
+        "Client/Declarations",
+        ["Authorization", "Bytes", "MartletConfiguration", "Metadata", "Networking", "RegistryProtocol"],
         release: .unoptimized),
     tests("Client/Declarations", ["Authorization", "Bytes", "Metadata"]),
     library(
@@ -506,13 +507,13 @@ let clientTargets: [Target] = [
 
 /// The `martlet` executable, and the libraries that only it uses.
 let cliTargets: [Target] = [
-    library("CLI/ArgumentParsing", release: .unoptimized),
+    library("CLI/ArgumentParsing", ["PlainText"], release: .unoptimized),
     tests("CLI/ArgumentParsing"),
     library(
         "CLI/DeclarationFiles",
         [
             "AdminCore", "ArgumentParsing", "Authorization", "Bytes", "Declarations", "KafkaClientCore", "Metadata",
-            "YAML",
+            "RegistryProtocol", "YAML",
         ],
         release: .unoptimized),
     tests("CLI/DeclarationFiles", ["Authorization", "Bytes", "Declarations", "Metadata", "YAML"]),

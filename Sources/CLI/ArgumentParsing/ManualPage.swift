@@ -31,8 +31,9 @@ public struct ManualPage {
 
     private static let statuses: [(code: Int32, meaning: String)] = [
         (ExitCode.success.rawValue, "The command succeeded."),
-        (ExitCode.failure.rawValue, "The command failed. The reason is on standard error."),
+        (ExitCode.failure.rawValue, "The command failed, or a check found a problem."),
         (ExitCode.usage.rawValue, "The command line or the configuration is wrong."),
+        (ExitCode.distinctOutcome.rawValue, "An outcome that the description of the command names."),
         (ExitCode.interrupted.rawValue, "The command was interrupted."),
     ]
 

@@ -66,6 +66,19 @@ extension Option {
         self.init(storage, name, valueName, kind ?? Element.valueKind, help, defaultText: nil, isRepeated: true)
     }
 
+    /// A duration with a default, such as `--timeout 2m`. The value counts `unit`.
+    public init(wrappedValue: Value, name: NameSpecification = .long, unit: DurationUnit, help: String)
+    where Value: FixedWidthInteger {
+        let storage = ValueStorage<Value>(wrappedValue) { (text, _) throws(InvalidArgument) in try unit.parse(text) }
+        self.init(storage, name, "DURATION", .text, help, defaultText: "\(wrappedValue)\(unit.symbol)")
+    }
+
+    /// A duration that may be omitted. The value counts `unit`.
+    public init(name: NameSpecification = .long, unit: DurationUnit, help: String) where Value == Int? {
+        let storage = ValueStorage<Int?>(.some(nil)) { (text, _) throws(InvalidArgument) in try unit.parse(text) as Int }
+        self.init(storage, name, "DURATION", .text, help, defaultText: nil)
+    }
+
     private init(
         _ storage: ValueStorage<Value>, _ name: NameSpecification, _ valueName: String?, _ valueKind: ValueKind,
         _ help: String, defaultText: String?, isRepeated: Bool = false, isRequired: Bool = false

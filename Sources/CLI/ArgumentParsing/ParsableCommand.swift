@@ -33,6 +33,8 @@ extension ParsableCommand {
 public struct CommandConfiguration: Sendable {
     /// The word typed on the command line.
     public var commandName: String
+    /// Further words that select the command. Help does not show them.
+    public var aliases: [String]
     /// One line, without a full stop, for lists of commands and the top of the help.
     public var abstract: String
     /// Further paragraphs, shown only in this command's own help.
@@ -47,11 +49,13 @@ public struct CommandConfiguration: Sendable {
     public var version: String
 
     public init(
-        commandName: String, abstract: String, discussion: String = "", examples: [Example] = [],
+        commandName: String, aliases: [String] = [], abstract: String, discussion: String = "",
+        examples: [Example] = [],
         subcommands: [any ParsableCommand.Type] = [], defaultSubcommand: (any ParsableCommand.Type)? = nil,
         seeAlso: [String] = [], version: String = ""
     ) {
         self.commandName = commandName
+        self.aliases = aliases
         self.abstract = abstract
         self.discussion = discussion
         self.examples = examples
@@ -60,6 +64,9 @@ public struct CommandConfiguration: Sendable {
         self.seeAlso = seeAlso
         self.version = version
     }
+
+    /// Whether a word selects this command.
+    func responds(to word: String) -> Bool { commandName == word || aliases.contains(word) }
 }
 
 /// An example for the help text: a command line, and what it does.
@@ -83,6 +90,8 @@ public struct ExitCode: Error, Equatable, Sendable {
     public static let failure = ExitCode(1)
     /// The command line or the configuration is wrong.
     public static let usage = ExitCode(2)
+    /// An outcome that scripts have to tell from a failure, such as a key that is not found. The command's help names it.
+    public static let distinctOutcome = ExitCode(3)
     /// The status that shells give to a process ended by SIGINT.
     public static let interrupted = ExitCode(130)
 }

@@ -16,7 +16,7 @@ package struct ClusterOptions: ParsableArguments {
     package var commandConfig: String?
     @Option(valueName: "NAME", help: "A cluster of 'martlet profile list', in place of the current one.")
     package var profile: String?
-    @Option(valueName: "SECONDS", help: "How long to wait for a connection and for each response.")
+    @Option(unit: .seconds, help: "How long to wait for a connection and for each response.")
     package var timeout = 15
 
     package private(set) var settings = ClientSettings()

@@ -29,12 +29,11 @@ package enum Instant {
         return time
     }
 
-    /// Parses a duration such as `90s`, `15m`, `2h` or `7d`. Returns milliseconds.
+    /// Parses a duration such as `500ms`, `90s`, `15m`, `2h` or `7d`. Returns milliseconds.
     package static func duration(_ text: String) -> Int64? {
-        let units: [Character: Int64] = ["s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000]
-        guard let last = text.last, let unit = units[last], let count = Int64(text.dropLast()), count >= 0 else {
-            return nil
-        }
+        let units: [Substring: Int64] = ["ms": 1, "s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000]
+        let number = text.prefix { !$0.isLetter }
+        guard let unit = units[text[number.endIndex...]], let count = Int64(number), count >= 0 else { return nil }
         let (product, overflow) = count.multipliedReportingOverflow(by: unit)
         return overflow ? nil : product
     }

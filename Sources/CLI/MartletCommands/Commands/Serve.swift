@@ -100,7 +100,7 @@ private struct ServerFailure {
     let reasons: [String]
     let exitCode: ExitCode
     /// Another process is the broker with this id. The systemd unit does not restart the broker after this status.
-    private static let sameIdentity = ExitCode(3)
+    private static let sameIdentity = ExitCode.distinctOutcome
 
     init(_ error: any Error) {
         switch error {

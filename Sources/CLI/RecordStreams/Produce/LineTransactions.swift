@@ -6,7 +6,7 @@ import MartletPlainText
 
 /// Ends the transactions of `martlet produce`, and tracks which lines of the input are committed.
 final class LineTransactions {
-    private static let unknownOutcome = ExitCode(3)
+    private static let unknownOutcome = ExitCode.distinctOutcome
 
     private let producer: Producer
     private let session: ClusterSession

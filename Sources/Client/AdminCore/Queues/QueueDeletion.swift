@@ -15,27 +15,31 @@ package final class QueueDeletion {
     /// What this run has deleted so far, like `topic mails`.
     package private(set) var deletedParts: [String] = []
     private let isGroupGiven: Bool
+    private let givenDeadLetterTopic: String?
     private let client: Client
     private var deadLetterTopic = ""
     /// False if an interrupted run has deleted the share group already.
     private var hasGroup = true
     private var queues: [QueueSummary] = []
 
-    /// - Parameter group: nil for the share group that reads the topic.
-    package init(name: String, group: String?, client: Client) {
+    /// - Parameters:
+    ///   - group: nil for the share group that reads the topic.
+    ///   - deadLetterTopic: nil for the one that `QueueCreation` chooses.
+    package init(name: String, group: String?, deadLetterTopic: String? = nil, client: Client) {
         self.name = name
         self.group = group ?? name
         isGroupGiven = group != nil
+        givenDeadLetterTopic = deadLetterTopic
         self.client = client
     }
 
-    /// - Parameter completion: fails with POLICY_VIOLATION if there is no such queue or a part is shared, and with
-    ///   NON_EMPTY_GROUP while workers run.
-    package func run(completion: @escaping AdminCompletion<Void>) {
-        let steps = [
-            findGroup, checkSettings, checkOtherTopics, checkOtherGroups, checkWorkers, deleteTopics, deleteGroup,
-            deleteSettings,
-        ]
+    /// - Parameters:
+    ///   - validateOnly: makes the checks, and deletes nothing.
+    ///   - completion: fails with POLICY_VIOLATION if there is no such queue or a part is shared, and with
+    ///     NON_EMPTY_GROUP while workers run.
+    package func run(validateOnly: Bool = false, completion: @escaping AdminCompletion<Void>) {
+        var steps = [findGroup, checkSettings, checkOtherTopics, checkOtherGroups, checkWorkers]
+        if !validateOnly { steps += [deleteTopics, deleteGroup, deleteSettings] }
         client.changeEach(steps, completion: completion) { step, next in step(next) }
     }
 
@@ -67,6 +71,7 @@ package final class QueueDeletion {
             deadLetterTopic = topic
             client.admin.groups.shareSettings(of: group, completion: read)
         }
+        if let givenDeadLetterTopic { return named(.success(givenDeadLetterTopic)) }
         client.admin.queues.deadLetterTopic(of: name, completion: named)
     }
 
@@ -81,7 +86,7 @@ package final class QueueDeletion {
             guard let use else { return completion(.success(())) }
             completion(refusal(use))
         }
-        client.admin.queues.findUse(of: [name, deadLetterTopic], besides: [group], completion: found)
+        client.admin.queues.findUse(of: [name, deadLetterTopic], besides: group, completion: found)
     }
 
     /// Deletes the positions in no topic. The coordinator refuses that whenever it would refuse to delete the group.
@@ -137,18 +142,18 @@ extension QueueAdmin {
     /// may describe, and fails if a broker does.
     ///
     /// - Parameters:
-    ///   - shareGroups: these and the progress of their redrives do not count.
+    ///   - shareGroup: it and the progress of its redrives do not count.
     ///   - completion: gets words such as `group audit also reads topic mails`, or nil if there is no such group.
-    package func findUse(
-        of topics: Set<String>, besides shareGroups: Set<String>, completion: @escaping AdminCompletion<String?>
+    fileprivate func findUse(
+        of topics: Set<String>, besides shareGroup: String, completion: @escaping AdminCompletion<String?>
     ) {
         let listed = orFail(completion) { (queues: PartialList<QueueSummary>) in
             if let problem = queues.problems.first { return completion(.failure(problem)) }
-            for queue in queues.items where !shareGroups.contains(queue.groupName) {
+            for queue in queues.items where queue.groupName != shareGroup {
                 guard let topic = queue.deadLetterTopic, topics.contains(topic) else { continue }
                 return completion(.success("group \(queue.groupName) also writes to topic \(topic)"))
             }
-            let ownGroups = shareGroups.union(shareGroups.map(redriveProgressGroup))
+            let ownGroups: Set = [shareGroup, redriveProgressGroup(of: shareGroup)]
             findReader(of: topics, besides: ownGroups, completion: completion)
         }
         list(completion: listed)

@@ -13,7 +13,7 @@ package enum SettingUnits {
         guard let count = Int64(digits) else { return value }
         let unit = value[digits.endIndex...]
         let words = name.split(separator: ".")
-        if words.last == "ms" { return unit == "ms" ? "\(count)" : Instant.duration(value).map { "\($0)" } ?? value }
+        if words.last == "ms" { return Instant.duration(value).map { "\($0)" } ?? value }
         let isSize =
             words.contains("bytes")
             || ["_byte_rate", ".throttled.rate", ".buffer.size"].contains(where: name.hasSuffix)

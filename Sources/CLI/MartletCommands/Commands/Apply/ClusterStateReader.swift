@@ -47,7 +47,6 @@ final class ClusterStateReader {
             steps.append(readBrokerSettings)
         }
         for queue in declarations.queues { steps.append { self.readGroup(named: queue.group, completion: $0) } }
-        for queue in absentQueues { steps.append { self.findOtherUse(of: queue, completion: $0) } }
         if !declarations.quotas.isEmpty { steps.append(readQuotas) }
         if !declarations.acls.isEmpty || !declarations.users.isEmpty { steps += [readRules, readClusterPermissions] }
         if declarations.acls.contains(where: { $0.rules.contains(where: \.isForSubnet) }) { steps.append(readFeatures) }
@@ -158,18 +157,6 @@ final class ClusterStateReader {
             groups.find(name, completion: found)
         }
         groups.shareSettings(of: name, completion: configured)
-    }
-
-    private var absentQueues: [QueueDeclaration] { declarations.queues.filter { $0.presence == .absent } }
-
-    private func findOtherUse(of queue: QueueDeclaration, completion: @escaping AdminCompletion<Void>) {
-        let topics = [queue.topic, queue.deadLetterTopic].filter { state.topics[$0] != nil }
-        guard !topics.isEmpty else { return completion(.success(())) }
-        let found = orFail(completion) { [self] (use: String?) in
-            state.groups[queue.group]?.otherUse = use
-            completion(.success(()))
-        }
-        client.admin.queues.findUse(of: Set(topics), besides: Set(absentQueues.map(\.group)), completion: found)
     }
 
     // MARK: Quotas, ACLs and users

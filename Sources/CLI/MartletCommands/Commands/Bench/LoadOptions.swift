@@ -13,15 +13,15 @@ struct LoadOptions: ParsableArguments {
     var rate: Int?
     @Option(name: .long(short: "n"), valueName: "N", help: "Records to send and measure, in place of --duration.")
     var records: Int?
-    @Option(name: .long(short: "d"), valueName: "SECONDS", help: "How long to measure.")
+    @Option(name: .long(short: "d"), unit: .seconds, help: "How long to measure.")
     var duration = 10
-    @Option(valueName: "SECONDS", help: "How long to send before the measurement begins.")
+    @Option(unit: .seconds, help: "How long to send before the measurement begins.")
     var warmUp = 1
     @Option(help: "Which replicas must have a record before it counts as written: all in sync, the leader, none.")
     var acks: AcksArgument = .all
     @Option(name: .long(short: "z"), valueName: "CODEC", help: "Compression.")
     var codec: CodecArgument = .none
-    @Option(valueName: "MS", help: "How long a batch waits for more records. (default: 5, and 0 for latency)")
+    @Option(unit: .milliseconds, help: "How long a batch waits for more records. (default: 5ms, and 0 for latency)")
     var linger: Int?
     @Option(valueName: "BYTES", help: "The size at which a batch is sent, before compression.")
     var batchSize = 65_536

@@ -36,7 +36,7 @@ struct GetCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var registry: RegistryOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
-    private static let notFound = ExitCode(3)
+    private static let notFound = ExitCode.distinctOutcome
 
     /// `deletion` says where the record is, if it is a tombstone.
     private typealias Found = (text: [UInt8], deletion: String?)

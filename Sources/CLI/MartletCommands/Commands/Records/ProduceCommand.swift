@@ -94,7 +94,7 @@ struct ProduceCommand: ParsableCommand {
     var acks: AcksArgument = .all
     @Flag(inversion: .prefixedNo, help: "Have brokers detect batches that are sent twice.")
     var idempotent = true
-    @Option(valueName: "MS", help: "How long a batch waits for more records.")
+    @Option(unit: .milliseconds, help: "How long a batch waits for more records.")
     var linger: Int = 5
     @Option(valueName: "BYTES", help: "The size at which a batch is sent, before compression.")
     var batchSize: Int = 65_536
@@ -102,7 +102,7 @@ struct ProduceCommand: ParsableCommand {
         valueName: "BYTES",
         help: "The maximum size of a request, and so of a record. The topic's max.message.bytes is a limit, too.")
     var maxRequestSize: Int = 1_048_576
-    @Option(valueName: "SECONDS", help: "How long to try to write a record.")
+    @Option(unit: .seconds, help: "How long to try to write a record.")
     var deliveryTimeout: Int = 120
     @Flag(name: .long(short: "q"), help: "Print no notes, and no summary at the end.")
     var quiet = false

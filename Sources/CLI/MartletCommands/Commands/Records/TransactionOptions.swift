@@ -4,7 +4,7 @@ import MartletArgumentParsing
 struct TransactionOptions: ParsableArguments {
     @Option(valueName: "ID", help: "Write in a transaction. Another producer that uses this id is fenced.")
     var transactionalId: String?
-    @Option(valueName: "SECONDS", help: "How long a transaction may be open before the broker aborts it. (default: 60)")
+    @Option(unit: .seconds, help: "How long a transaction may be open before the broker aborts it. (default: 60s)")
     var transactionTimeout: Int?
     @Option(valueName: "N", help: "Commit after every N lines, and begin another transaction.")
     var commitEvery: Int?

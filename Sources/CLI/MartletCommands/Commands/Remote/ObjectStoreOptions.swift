@@ -18,7 +18,7 @@ struct ObjectStoreOptions: ParsableArguments {
     var encryption: S3Options.Encryption?
     @Option(valueName: "ID", help: "The id or ARN of the key for --encryption aws:kms.")
     var kmsKey: String?
-    @Option(valueName: "SECONDS", help: "How long a request to a bucket may make no progress.")
+    @Option(unit: .seconds, help: "How long a request to a bucket may make no progress.")
     var timeout = Int(S3Options().idleTimeout.milliseconds / 1_000)
 
     mutating func validate() throws {

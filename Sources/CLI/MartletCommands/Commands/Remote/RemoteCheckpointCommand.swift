@@ -24,7 +24,7 @@ struct RemoteCheckpointCommand: ParsableCommand {
             seeAlso: ["martlet remote status", "martlet remote restore"])
     }
 
-    @Option(valueName: "SECONDS", help: "How long further rounds are begun after a partial one.")
+    @Option(unit: .seconds, help: "How long further rounds are begun after a partial one.")
     var retryFor: Int32 = 60
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions

@@ -21,7 +21,7 @@ struct TopCommand: ParsableCommand {
             ], seeAlso: ["martlet topic list", "martlet group list", "martlet cluster clients"])
     }
 
-    @Option(valueName: "SECONDS", help: "The time between two updates.")
+    @Option(unit: .seconds, help: "The time between two updates.")
     var interval: UInt16 = 2
     @Flag(help: "Print once, and end.")
     var once = false
