@@ -24,7 +24,7 @@ struct ConfigurationRules {
             try controller.checkTiering(of: resource.name.text, from: before, to: after)
         case .broker: try checkBroker(resource, from: before, to: after)
         case .clientMetrics: try checkClientMetrics(resource.name.text, after)
-        case .group: try checkGroup(resource.name.text, from: before, to: after)
+        case .group: try checkGroup(resource.name.text, after)
         }
     }
 
@@ -90,29 +90,33 @@ struct ConfigurationRules {
         }
     }
 
-    private func checkGroup(_ name: String, from before: [String: String], to after: [String: String])
-        throws(ControllerError)
-    {
+    private func checkGroup(_ name: String, _ texts: [String: String]) throws(ControllerError) {
         if name.isEmpty { throw ControllerError(.invalidRequest, "Default group resources are not allowed.") }
-        let settings = GroupSettings(controller.liveSettings, own: after)
         do {
-            try settings.check()
+            try GroupSettings(controller.liveSettings, own: texts).check()
         } catch {
             throw ControllerError(.invalidConfig, error.message)
         }
-        try checkLongestDelay(from: GroupSettings(controller.liveSettings, own: before), to: settings)
     }
 
-    /// A group judges a job's delay when it reads the job, which may be after a backlog, a reset or a move to another cluster.
-    /// A lower limit would then give up jobs that were valid when they were written. A mirror only repeats what its source has allowed.
-    private func checkLongestDelay(from before: GroupSettings, to after: GroupSettings) throws(ControllerError) {
-        let longest = after[.shareDelayMaxMs]
-        guard longest > 0, longest < before[.shareDelayMaxMs], after[.shareMirror].isEmpty else { return }
-        throw ControllerError(
-            .invalidConfig,
-            """
-            \(GroupSetting.shareDelayMaxMs.name) cannot be lowered, because the group would give up jobs with longer delays. \
-            Stop the producers, wait until no job is scheduled, and set it to 0 first.
-            """)
+    /// Refuses to lower a delay of a group, unless that turns it off.
+    ///
+    /// A group finds a job's time when it reads the job, which may be after a backlog, a reset or a move to another cluster.
+    /// A lower value would then apply to jobs that were written under the higher one.
+    func checkDelays(from before: [String: String], to after: [String: String]) throws(ControllerError) {
+        let old = GroupSettings(controller.liveSettings, own: before)
+        let new = GroupSettings(controller.liveSettings, own: after)
+        let delays = [
+            (setting: GroupSetting.shareDelayMs, harm: "deliver scheduled jobs early"),
+            (setting: GroupSetting.shareDelayMaxMs, harm: "give up jobs with longer delays"),
+        ]
+        for (setting, harm) in delays where new[setting] > 0 && new[setting] < old[setting] {
+            throw ControllerError(
+                .invalidConfig,
+                """
+                \(setting.name) cannot be lowered, because the group could \(harm). \
+                Stop the producers, wait until no job is scheduled, and set it to 0 first.
+                """)
+        }
     }
 }

@@ -9,14 +9,14 @@ extension Controller {
     ///
     /// - Parameters:
     ///   - user: the sender, for `SettingAuthors`; nil for the broker itself.
-    ///   - limitsGroups: false for a mirror, which only repeats the settings that its source has stored.
+    ///   - isMirrored: whether a mirror repeats the settings that its source has stored. See `SettingsUpdate`.
     ///   - loggers: changes the levels of this broker's loggers, which are not stored.
     public func incrementalAlterConfigs(
-        _ request: IncrementalAlterConfigsRequest, from user: ActingUser? = nil, limitsGroups: Bool = true,
+        _ request: IncrementalAlterConfigsRequest, from user: ActingUser? = nil, isMirrored: Bool = false,
         loggers: ([IncrementalAlterConfigsRequest.AlterableConfig]) throws(ControllerError) -> Void
     ) -> ControllerResult<IncrementalAlterConfigsResponse> {
         var result = ControllerResult(reply: IncrementalAlterConfigsResponse())
-        var update = SettingsUpdate(self, limitsGroups: limitsGroups)
+        var update = SettingsUpdate(self, sender: user?.principal, isMirrored: isMirrored)
         let sender = storableSender(user)
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
         for resource in request.resources {
@@ -45,7 +45,7 @@ extension Controller {
         _ request: AlterConfigsRequest, from user: ActingUser? = nil
     ) -> ControllerResult<AlterConfigsResponse> {
         var result = ControllerResult(reply: AlterConfigsResponse())
-        var update = SettingsUpdate(self)
+        var update = SettingsUpdate(self, sender: user?.principal)
         let sender = storableSender(user)
         let repeated = Repetitions(request.resources.map { NamedResource($0.resourceType, $0.resourceName) })
         for resource in request.resources {

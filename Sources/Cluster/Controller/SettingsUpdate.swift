@@ -11,14 +11,19 @@ package struct SettingsUpdate {
     private var changes: [ConfigurationRecord] = []
     private var authors: [SettingAuthorRecord] = []
     private var retention: RetentionCheck
-    private var groupLimit: GroupSettingsLimit?
+    private var groupLimit: GroupSettingsLimit
+    private let isMirrored: Bool
     private var image: ClusterImage { controller.image }
 
-    /// - Parameter limitsGroups: whether `GroupSettingsLimit` applies.
-    package init(_ controller: Controller, limitsGroups: Bool = true) {
+    /// - Parameters:
+    ///   - sender: becomes the owner of the groups' settings that the update creates; nil for the broker itself.
+    ///   - isMirrored: whether a mirror repeats what its source has allowed. `GroupSettingsLimit` does not apply then,
+    ///     and delays may be lowered.
+    package init(_ controller: Controller, sender: Principal? = nil, isMirrored: Bool = false) {
         self.controller = controller
         retention = RetentionCheck(controller)
-        groupLimit = limitsGroups ? GroupSettingsLimit(controller.image) : nil
+        groupLimit = GroupSettingsLimit(controller.image, sender: sender)
+        self.isMirrored = isMirrored
     }
 
     /// Gives a resource these settings instead of its present ones, if `ConfigurationRules` and the rules for
@@ -26,9 +31,14 @@ package struct SettingsUpdate {
     package mutating func replace(_ resource: ConfigurationResource, by after: [String: String]) throws(ControllerError)
     {
         let before = image.configuration(of: resource)
-        try ConfigurationRules(controller).check(resource, from: before, to: after)
-        try groupLimit?.accept(after, of: resource)
+        let rules = ConfigurationRules(controller)
+        try rules.check(resource, from: before, to: after)
+        if resource.kind == .group, !isMirrored {
+            try rules.checkDelays(from: before, to: after)
+            try groupLimit.accept(after, of: resource)
+        }
         try retention.accept(after, of: resource)
+        if let change = groupLimit.changeOfOwner(of: resource, after: after) { authors.append(change) }
         for key in Set(before.keys).union(after.keys).sorted() { set(key, of: resource, to: after[key]) }
     }
 

@@ -19,8 +19,12 @@ enum AlterConfigsHandler {
         guard let refused else { return }
         context.decide { [body, user = context.actingUser] controller, _ in
             controller.alterConfigs(body, from: user)
-        } amend: {
-            $0.responses += refused
+        } amend: { [session = context.session] response in
+            for row in response.responses {
+                let refusal = RefusedWrite(settingsOf: row.resourceType, error: row.errorCode)
+                if let refusal { session.report(refusal) }
+            }
+            response.responses += refused
         }
     }
 }

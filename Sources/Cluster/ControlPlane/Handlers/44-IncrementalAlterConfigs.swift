@@ -42,7 +42,11 @@ enum IncrementalAlterConfigsHandler {
             controller.incrementalAlterConfigs(body, from: user) { changes throws(ControllerError) in
                 try BrokerLoggers(.shared).alter(changes, validateOnly: body.validateOnly)
             }
-        } amend: { [body] response in
+        } amend: { [body, session = context.session] response in
+            for row in response.responses {
+                let refusal = RefusedWrite(settingsOf: row.resourceType, error: row.errorCode)
+                if let refusal { session.report(refusal) }
+            }
             audit({ changedLoggers(body, response) }, true)
             response.responses += refused
         }

@@ -71,7 +71,7 @@ struct ShareGroupAlignment {
         let change = IncrementalAlterConfigsRequest.AlterConfigsResource(
             resourceType: resource.kind.rawValue, resourceName: group.name, configs: configs)
         let request = IncrementalAlterConfigsRequest(resources: [change])
-        let result = controller.incrementalAlterConfigs(request, from: author, limitsGroups: false, loggers: { _ in })
+        let result = controller.incrementalAlterConfigs(request, from: author, isMirrored: true, loggers: { _ in })
         if let refusal = result.reply.responses.first(where: { $0.errorCode != .none }) {
             throw ControllerError(refusal.errorCode, refusal.errorMessage)
         }

@@ -1,4 +1,5 @@
 import MartletKafkaProtocol
+import MartletMetadata
 import MartletPartitions
 import MartletQuotas
 
@@ -44,6 +45,13 @@ package struct RefusedWrite: Equatable {
         default:
             return nil
         }
+    }
+
+    /// Describes the outcome of a change of one resource's settings. Returns nil unless a limit of groups has refused it.
+    package init?(settingsOf resourceType: Int8, error: ErrorCode) {
+        guard resourceType == ConfigurationResource.Kind.group.rawValue, error == .policyViolation else { return nil }
+        self.init(
+            topic: nil, error: error, reason: "the user or the cluster has reached a limit for settings of groups")
     }
 
     private static func isReported(_ error: ErrorCode, expectsResponse: Bool) -> Bool {
