@@ -77,6 +77,9 @@ public struct RecordBatchHeader: Equatable, Sendable {
     /// The offset after the last record's.
     @inlinable public var nextOffset: Int64 { lastOffset &+ 1 }
 
+    /// Whether some of the batch's offsets have no record, as after compaction.
+    @inlinable public var hasGaps: Bool { recordCount <= lastOffsetDelta }
+
     @inlinable public var hasProducerId: Bool { producerId > -1 }
 
     /// The sequence number of the last record, -1 where there are none. Sequences go from 2³¹-1 to 0.

@@ -63,7 +63,7 @@ struct MissedDeletions {
         var batches = RecordBatches(records)
         var nextOffset = fetchOffset
         while let header = (try? batches.next())?.header {
-            if header.baseOffset > nextOffset || header.recordCount <= header.lastOffsetDelta { return true }
+            if header.baseOffset > nextOffset || header.hasGaps { return true }
             nextOffset = header.nextOffset
         }
         return false

@@ -270,7 +270,7 @@ final class ShareRead {
             // Of retried or admitted records, a response may have only removed ones. librdkafka never acknowledges such a
             // response, so they would reach the delivery limit and get dead letters.
             let skipsGaps = order.skipsGaps || batchOffsets.lowerBound < records.nextOffset
-            let looksForGaps = skipsGaps && header.recordCount <= header.lastOffsetDelta
+            let looksForGaps = skipsGaps && header.hasGaps
             let gapSearch = looksForGaps ? findRecords(in: batch) : nil
             switch gapSearch {
             case .tooLarge: return nil
