@@ -25,6 +25,15 @@ extension SharePartitionValue {
     /// Whether records wait for their time or for their key. Only then does the state have a `lagStartOffset`.
     public var hasDeferredRecords: Bool { lagStartOffset >= 0 }
 
+    /// The offsets that the group has finished from each of its last origins on, the oldest first. None is empty.
+    public var passes: [SharePass] {
+        guard let origin, origin.offset < startOffset else { return earlierPasses }
+        let present = SharePass(
+            originTimestamp: origin.timestamp, startOffset: origin.offset, endOffset: startOffset,
+            mayHaveGaps: deletedCount > 0 || rewoundCount > 0)
+        return earlierPasses + [present]
+    }
+
     /// The stored history. Earlier builds stored none, but a state that a leader has claimed names that leader's epoch.
     public var effectiveLogHistory: ShareLogHistory {
         if let logHistory { return logHistory }

@@ -87,7 +87,7 @@ extension GroupAdmin {
         guard logs[partition]?.contains(offset) == true else { return completion(.failure(absence)) }
         var isFound = false
         let finished = orFail(completion) { (_: Void) in completion(isFound ? .success(()) : .failure(absence)) }
-        read(offset..<offset + 1, of: partition, visit: { _ in isFound = true }, completion: finished)
+        client.readRecords(at: offset..<offset + 1, of: partition, visit: { _ in isFound = true }, completion: finished)
     }
 
     /// Adds the first blocked keys to the progress, from the records that block them. It leaves out what it cannot read.
@@ -120,28 +120,30 @@ extension GroupAdmin {
         at offsets: Range<Int64>, of partition: TopicPartition, completion: @escaping ([Int64: [UInt8]]) -> Void
     ) {
         var keys: [Int64: [UInt8]] = [:]
-        read(offsets, of: partition) { record in
+        client.readRecords(at: offsets, of: partition) { record in
             keys[record.offset] = record.key.map { Array($0.prefix(Self.maximumKeyBytes)) }
         } completion: { _ in
             completion(keys)
         }
     }
+}
 
-    /// Reads a few records. It fails if that takes longer than a call may.
-    private func read(
-        _ offsets: Range<Int64>, of partition: TopicPartition, visit: @escaping (ConsumedRecord) -> Void,
+extension Client {
+    /// Reads a few records, also those of open and aborted transactions. It fails if that takes longer than a call may.
+    package func readRecords(
+        at offsets: Range<Int64>, of partition: TopicPartition, visit: @escaping (ConsumedRecord) -> Void,
         completion: @escaping AdminCompletion<Void>
     ) {
         // Its own completion keeps the reader alive.
         var reader: RangeReader?
-        let timer = client.loop.schedule(after: client.configuration.callTimeout) { reader?.stop() }
+        let timer = loop.schedule(after: configuration.callTimeout) { reader?.stop() }
         reader = RangeReader(
-            [partition: .unverified(offsets)], client: client, isolationLevel: .readUncommitted, fetchBytes: 16 << 10
+            [partition: .unverified(offsets)], client: self, isolationLevel: .readUncommitted, fetchBytes: 64 << 10
         ) { record, _ in
             visit(record)
             return true
-        } completion: { result in
-            client.loop.cancel(timer)
+        } completion: { [self] result in
+            loop.cancel(timer)
             let isComplete = reader?.rest.isEmpty ?? false
             reader = nil
             completion(result.flatMap { _ in isComplete ? .success(()) : .failure(.stalled(partition)) })

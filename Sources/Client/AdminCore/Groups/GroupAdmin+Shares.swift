@@ -38,6 +38,21 @@ package struct ShareProgress: Equatable, Sendable {
         package var blockedKeys: [BlockedKey]
     }
 
+    /// The offsets that the group has finished after it began or was reset, and before its next reset.
+    package struct Pass: Equatable, Sendable {
+        /// When it began, in milliseconds since 1970.
+        package let originTimestamp: Int64
+        package let offsets: Range<Int64>
+        /// Whether the log may have removed some of the records before the group had finished them.
+        package let mayHaveGaps: Bool
+
+        fileprivate init(_ pass: DescribeShareGroupOffsetsResponse.Pass) {
+            originTimestamp = pass.originTimestamp
+            offsets = pass.startOffset..<max(pass.startOffset, pass.endOffset)
+            mayHaveGaps = pass.mayHaveGaps
+        }
+    }
+
     /// What only Martlet reports.
     package struct Details: Equatable, Sendable {
         package let locks: [Lock]
@@ -60,6 +75,8 @@ package struct ShareProgress: Equatable, Sendable {
         package let originOffset: Int64
         /// When that was, in milliseconds since 1970; -1 likewise.
         package let originTimestamp: Int64
+        /// The present pass and the last ones before it, the oldest first.
+        package var passes: [Pass] = []
         /// Some of the records in `locks`. `GroupAdmin.report` adds them.
         package var jobs: [Job] = []
 
@@ -220,7 +237,8 @@ extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGro
                         retrying: $0.retryCount, dying: $0.archivingCount, dead: $0.deadCount,
                         problem: $0.deadLetterProblem, rewound: $0.rewoundCount, deleted: $0.deletedCount,
                         deliveryProblem: $0.deliveryProblem, deferral: $0.deferral.map(ShareProgress.Deferral.init),
-                        originOffset: $0.originOffset, originTimestamp: $0.originTimestamp)
+                        originOffset: $0.originOffset, originTimestamp: $0.originTimestamp,
+                        passes: $0.passes.map(ShareProgress.Pass.init))
                 }
                 found[TopicPartition(topic: topic.topicName, partition: row.partitionIndex)] = ShareProgress(
                     start: row.startOffset, lag: row.lag < 0 ? nil : row.lag, details: details)

@@ -305,6 +305,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         public var deferral: Deferral? = nil
         public var originOffset: Int64 = -1
         public var originTimestamp: Int64 = -1
+        public var passes: [Pass] = []
 
         public init() {}
 
@@ -320,6 +321,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             deferral: Deferral? = nil,
             originOffset: Int64 = -1,
             originTimestamp: Int64 = -1,
+            passes: [Pass] = [],
         ) {
             self.retryCount = retryCount
             self.archivingCount = archivingCount
@@ -332,6 +334,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.deferral = deferral
             self.originOffset = originOffset
             self.originTimestamp = originTimestamp
+            self.passes = passes
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -348,6 +351,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
                 case 10003: deferral = try field.nullableStructure(version: version)
                 case 10004: originOffset = try field.int64()
                 case 10005: originTimestamp = try field.int64()
+                case 10006: passes = try field.array(compact: true, version: version)
                 default: return false
                 }
                 return true
@@ -366,7 +370,8 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             let hasDeferral = deferral != nil
             let hasOriginOffset = originOffset != -1
             let hasOriginTimestamp = originTimestamp != -1
-            writer.writeTagCount(hasRewoundCount, hasDeletedCount, hasDeliveryProblem, hasDeferral, hasOriginOffset, hasOriginTimestamp)
+            let hasPasses = !passes.isEmpty
+            writer.writeTagCount(hasRewoundCount, hasDeletedCount, hasDeliveryProblem, hasDeferral, hasOriginOffset, hasOriginTimestamp, hasPasses)
             if hasRewoundCount {
                 let start = writer.beginTaggedField(10000)
                 writer.write(rewoundCount)
@@ -395,6 +400,11 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             if hasOriginTimestamp {
                 let start = writer.beginTaggedField(10005)
                 writer.write(originTimestamp)
+                writer.insertSize(at: start)
+            }
+            if hasPasses {
+                let start = writer.beginTaggedField(10006)
+                try writer.writeArray(passes, compact: true, version: version)
                 writer.insertSize(at: start)
             }
         }
@@ -537,5 +547,44 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         }
 
         public static func minimumSize(version: Int16) -> Int { 18 }
+    }
+
+    public struct Pass: KafkaStructure {
+        public var originTimestamp: Int64 = 0
+        public var startOffset: Int64 = 0
+        public var endOffset: Int64 = 0
+        public var mayHaveGaps: Bool = false
+
+        public init() {}
+
+        public init(
+            originTimestamp: Int64 = 0,
+            startOffset: Int64 = 0,
+            endOffset: Int64 = 0,
+            mayHaveGaps: Bool = false,
+        ) {
+            self.originTimestamp = originTimestamp
+            self.startOffset = startOffset
+            self.endOffset = endOffset
+            self.mayHaveGaps = mayHaveGaps
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            originTimestamp = try cursor.int64()
+            startOffset = try cursor.int64()
+            endOffset = try cursor.int64()
+            mayHaveGaps = try cursor.bool()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(originTimestamp)
+            writer.write(startOffset)
+            writer.write(endOffset)
+            writer.write(mayHaveGaps)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 26 }
     }
 }

@@ -146,6 +146,7 @@ public struct SharePartitionValue: KafkaMessage {
     public var keyLockMs: Int64 = 0
     public var origin: ShareOrigin? = nil
     public var owner: Int32 = 0
+    public var earlierPasses: [SharePass] = []
 
     public init() {}
 
@@ -173,6 +174,7 @@ public struct SharePartitionValue: KafkaMessage {
         keyLockMs: Int64 = 0,
         origin: ShareOrigin? = nil,
         owner: Int32 = 0,
+        earlierPasses: [SharePass] = [],
     ) {
         self.claim = claim
         self.sequence = sequence
@@ -197,6 +199,7 @@ public struct SharePartitionValue: KafkaMessage {
         self.keyLockMs = keyLockMs
         self.origin = origin
         self.owner = owner
+        self.earlierPasses = earlierPasses
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -226,6 +229,7 @@ public struct SharePartitionValue: KafkaMessage {
             case 8: keyLockMs = try field.int64()
             case 9: origin = try field.nullableStructure(version: version)
             case 10: owner = try field.int32()
+            case 11: earlierPasses = try field.array(compact: true, version: version)
             default: return false
             }
             return true
@@ -257,7 +261,8 @@ public struct SharePartitionValue: KafkaMessage {
         let hasKeyLockMs = keyLockMs != 0
         let hasOrigin = origin != nil
         let hasOwner = owner != 0
-        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName, hasDeletedCount, hasScheduledCount, hasBlockingCount, hasLagStartOffset, hasFailures, hasKeyLockMs, hasOrigin, hasOwner)
+        let hasEarlierPasses = !earlierPasses.isEmpty
+        writer.writeTagCount(hasLogHistory, hasRewoundCount, hasTopicName, hasDeletedCount, hasScheduledCount, hasBlockingCount, hasLagStartOffset, hasFailures, hasKeyLockMs, hasOrigin, hasOwner, hasEarlierPasses)
         if hasLogHistory {
             let start = writer.beginTaggedField(0)
             try writer.writeNullable(logHistory, version: version)
@@ -311,6 +316,11 @@ public struct SharePartitionValue: KafkaMessage {
         if hasOwner {
             let start = writer.beginTaggedField(10)
             writer.write(owner)
+            writer.insertSize(at: start)
+        }
+        if hasEarlierPasses {
+            let start = writer.beginTaggedField(11)
+            try writer.writeArray(earlierPasses, compact: true, version: version)
             writer.insertSize(at: start)
         }
     }
@@ -434,6 +444,45 @@ public struct SharePartitionValue: KafkaMessage {
         }
 
         public static func minimumSize(version: Int16) -> Int { 17 }
+    }
+
+    public struct SharePass: KafkaStructure {
+        public var originTimestamp: Int64 = 0
+        public var startOffset: Int64 = 0
+        public var endOffset: Int64 = 0
+        public var mayHaveGaps: Bool = false
+
+        public init() {}
+
+        public init(
+            originTimestamp: Int64 = 0,
+            startOffset: Int64 = 0,
+            endOffset: Int64 = 0,
+            mayHaveGaps: Bool = false,
+        ) {
+            self.originTimestamp = originTimestamp
+            self.startOffset = startOffset
+            self.endOffset = endOffset
+            self.mayHaveGaps = mayHaveGaps
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            originTimestamp = try cursor.int64()
+            startOffset = try cursor.int64()
+            endOffset = try cursor.int64()
+            mayHaveGaps = try cursor.bool()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            writer.write(originTimestamp)
+            writer.write(startOffset)
+            writer.write(endOffset)
+            writer.write(mayHaveGaps)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 26 }
     }
 }
 

@@ -45,6 +45,8 @@ public struct ShareReset: Sendable {
 /// fencing token in the state, and a write has to repeat it. A reset or a deletion removes the token, which fences the
 /// leader too. Replies wait until the records are committed, so a crash loses only what no leader has relied on.
 struct ShareStateManager {
+    private static let maximumEarlierPasses = 16
+
     let store: GroupStore
     let group: Name
 
@@ -216,10 +218,9 @@ struct ShareStateManager {
         let epoch = leaderEpoch(of: reset.partition) ?? .unknown
         let history = reset.logHistory ?? ShareLogHistory(endOffset: reset.offset, leaderEpoch: epoch)
         var value = SharePartitionValue(startingAt: reset.offset, logHistory: history)
-        // A reset that neither repeats nor skips a record must not hide an earlier one from the next redrive.
-        if let old = states[reset.partition], old.startOffset == reset.offset, old.nextOffset == reset.offset {
-            value.origin = old.origin
-        }
+        // A redrive has to know which dead jobs the group has finished after an earlier reset.
+        let passes = states[reset.partition]?.passes ?? []
+        value.earlierPasses = Array(passes.suffix(Self.maximumEarlierPasses))
         value.partitionCount = originalPartitionCount
         return value
     }
