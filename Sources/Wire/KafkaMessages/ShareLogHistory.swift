@@ -28,9 +28,10 @@ extension SharePartitionValue {
     /// The offsets that the group has finished from each of its last origins on, the oldest first. None is empty.
     public var passes: [SharePass] {
         guard let origin, origin.offset < startOffset else { return earlierPasses }
+        // Deferred records that the log has deleted are counted only when a scan has missed them.
         let present = SharePass(
             originTimestamp: origin.timestamp, startOffset: origin.offset, endOffset: startOffset,
-            mayHaveGaps: deletedCount > 0 || rewoundCount > 0)
+            mayHaveGaps: deletedCount > 0 || rewoundCount > 0 || hasDeferredRecords)
         return earlierPasses + [present]
     }
 

@@ -9,6 +9,8 @@ public enum StateKind: String, CaseIterable, Sendable {
     case transactions
     /// The keys that the leaders of partitions keep for ordered share groups.
     case queues
+    /// What they have read ahead for share groups with an order or with delays.
+    case caches
 
     /// What a client and an operator are told of a request that the budget has refused.
     public var refusalMessage: String {
@@ -22,6 +24,7 @@ public struct StateBudgets: Sendable {
     public let producers: StateBudget
     public let transactions: StateBudget
     public let queues: StateBudget
+    public let caches: StateBudget
 
     /// - Parameter limit: the bytes of each budget.
     public init(limit: Int) {
@@ -29,6 +32,7 @@ public struct StateBudgets: Sendable {
         producers = StateBudget(limit: limit, hasReserve: true)
         transactions = StateBudget(limit: limit, hasReserve: true)
         queues = StateBudget(limit: limit, hasReserve: true)
+        caches = StateBudget(limit: limit)
     }
 
     public subscript(kind: StateKind) -> StateBudget {
@@ -37,6 +41,7 @@ public struct StateBudgets: Sendable {
         case .producers: producers
         case .transactions: transactions
         case .queues: queues
+        case .caches: caches
         }
     }
 
