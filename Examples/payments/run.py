@@ -41,7 +41,7 @@ with Example(__file__) as example:
     example.martlet(*create, "--config=cleanup.policy=compact", "--config=segment.ms=10000", "payments.balances")
     # The workers would create their changelog themselves, but their user may not create topics.
     example.martlet(*create, "--config=cleanup.policy=compact", "payments-accounts-changelog")
-    example.martlet("user", "add", "bank", *admin, input=password.encode())
+    example.martlet("user", "create", "bank", *admin, input=password.encode())
     example.martlet("acl", "grant", "bank", "reader", "payments*", "--group=payments", *admin)
     example.martlet("acl", "grant", "bank", "writer", "payments*", "--transactional-id=payments-*", *admin)
     example.martlet("acl", "grant", "bank", "describe-configs", "payments-accounts-changelog", *admin)

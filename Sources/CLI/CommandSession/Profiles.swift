@@ -12,6 +12,8 @@ package struct Profiles {
         package var bootstrap: String?
         /// The path of a file with Kafka's client settings.
         package var commandConfig: String?
+        /// The indices of its heading and its settings among the file's lines.
+        fileprivate var lineIndices: [Int] = []
 
         package init(name: String, bootstrap: String? = nil, commandConfig: String? = nil) {
             self.name = name
@@ -49,7 +51,9 @@ package struct Profiles {
         let key = parts[0].filter { !$0.isWhitespace }
         if key.hasPrefix("#") || lines[index].allSatisfy(\.isWhitespace) { return true }
         if key.hasPrefix("["), key.hasSuffix("]") {
-            all.append(Profile(name: String(key.dropFirst().dropLast())))
+            var profile = Profile(name: String(key.dropFirst().dropLast()))
+            profile.lineIndices = [index]
+            all.append(profile)
             return true
         }
         guard parts.count == 2, let value = (try? JSON(Array(parts[1].utf8)))?.stringValue else { return false }
@@ -61,6 +65,7 @@ package struct Profiles {
         case ("command-config", let last?): all[last].commandConfig = value
         default: return false
         }
+        if let last = all.indices.last { all[last].lineIndices.append(index) }
         return true
     }
 
@@ -87,6 +92,16 @@ package struct Profiles {
         let settings =
             Profiles.line("bootstrap", profile.bootstrap) + Profiles.line("command-config", profile.commandConfig)
         try Profiles.save(lines + heading + settings)
+    }
+
+    /// - Throws: a `ValidationError` for the current profile. Without it, commands would silently use another cluster.
+    package func save(deleting name: String) throws {
+        let deleted = try named(name).lineIndices
+        guard name != current else {
+            throw ValidationError(
+                "'\(name)' is the current profile; first run 'martlet profile use' with another or --none")
+        }
+        try Profiles.save(lines.indices.filter { !deleted.contains($0) }.map { lines[$0] })
     }
 
     private static func line(_ key: String, _ value: String?) -> [Substring] {

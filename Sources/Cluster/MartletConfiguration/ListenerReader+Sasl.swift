@@ -171,7 +171,7 @@ extension ListenerReader {
         if !digests.isEmpty {
             warn(
                 own.name(of: BrokerSetting.saslJaasConfig.name),
-                "has passwords in plain text (user_NAME); 'martlet user add' stores them salted")
+                "has passwords in plain text (user_NAME); 'martlet user create' stores them salted")
         }
         return digests
     }

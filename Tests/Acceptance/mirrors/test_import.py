@@ -116,8 +116,8 @@ def test_the_check_list_says_what_to_do_and_changes_nothing(kafka, broker):
 
     found = findings(text)
     assert "1 topic, 1 partition" in text and "at 1 B/s (the limit of --throttle)" in text
-    assert re.findall(r"martlet user add (\w+)", found.pop("user.password")) == ["admin", "alice"]
-    assert re.findall(r"martlet user add (\w+)", found.pop("user.unknown")) == ["carol"]
+    assert re.findall(r"martlet user create (\w+)", found.pop("user.password")) == ["admin", "alice"]
+    assert re.findall(r"martlet user create (\w+)", found.pop("user.unknown")) == ["carol"]
     expected = {
         "topic.exists": "martlet topic delete taken",
         "topic.settings": "orders: flush.messages",

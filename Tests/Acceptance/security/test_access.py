@@ -117,9 +117,9 @@ def test_a_denial_of_nobody_is_refused_or_warned_of(broker):
 def test_users_whose_names_differ_only_in_their_unicode_form_are_two(broker):
     composed = "jos\u00e9"
     decomposed = "jose\u0301"
-    call(broker, f"user add {composed}", stdin="a-long-password\n")
+    call(broker, f"user create {composed}", stdin="a-long-password\n")
     assert "there is no user" in run(broker, f"acl deny {decomposed} reader t").stderr
-    call(broker, f"user add {decomposed}", stdin="a-long-password\n")
+    call(broker, f"user create {decomposed}", stdin="a-long-password\n")
     assert {composed, decomposed} <= set(call(broker, "user list").split())
     call(broker, f"user delete {decomposed}")
     assert {composed, decomposed} & set(call(broker, "user list").split()) == {composed}
@@ -247,7 +247,7 @@ def test_suggestions_are_the_fewest_rules_and_no_wider_than_what_was_done(broker
         call(broker, f"consume orders.eu --group {group} --from beginning --until-end", user="alice")
     Request("Metadata", 4, topics=[{"name": "orders.cards"}]).done(Peer(broker))
     broker.add_users("bob", client=broker.client(user="alice"))
-    assert call(broker, "acl suggest --apply").splitlines() == [
+    assert call(broker, "acl suggest --execute").splitlines() == [
         "# not suggested: allow User:ANONYMOUS to describe topic orders.cards",
         "# not suggested: allow User:alice to read group b*",
         "# not suggested: allow User:alice to alter cluster",

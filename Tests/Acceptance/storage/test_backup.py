@@ -226,7 +226,7 @@ def test_diverging_copies_need_a_choice_and_the_plan_says_what_returns(tmp_path)
         machines = [Machine(broker, cluster.etcd) for broker in cluster.brokers]
         first, second, third = cluster.brokers
         cluster.call("topic", "create", "orders")
-        machines[0].run(f"echo a-long-password | martlet user add eve --bootstrap {first.address}")
+        machines[0].run(f"echo a-long-password | martlet user create eve --bootstrap {first.address}")
         assert third.stop() == 0
         with stopped_etcd(cluster) as data:
             shutil.copytree(data, tmp_path / "snapshot")

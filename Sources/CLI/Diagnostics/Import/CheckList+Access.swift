@@ -114,7 +114,7 @@ extension CheckList {
     }
 
     private func commands(adding users: Set<String>) -> String {
-        lines(users.sorted().map { hint("martlet user add \($0.shellWord)") })
+        lines(users.sorted().map { hint("martlet user create \($0.shellWord)") })
     }
 
     private mutating func checkKerberos() {

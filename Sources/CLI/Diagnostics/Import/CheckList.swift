@@ -282,7 +282,7 @@ package struct CheckList {
             case .sizes: "compare the size of the source's log.dirs with the free space here"
             case .settings, .groupSettings: "compare the settings by hand"
             case .acls: "add the ACLs by 'martlet acl grant'"
-            case .users: "give each user a password by 'martlet user add'"
+            case .users: "give each user a password by 'martlet user create'"
             case .quotas: "add the quotas by 'martlet quota set'"
             case .groups: "look at the groups with kafka-consumer-groups.sh"
             case .transactions: "'martlet mirror promote' names those that it waits for"

@@ -10,21 +10,21 @@ import MartletTextFormats
 struct UserCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "user", abstract: "Add, list and delete the users who log in with a password",
+            commandName: "user", abstract: "Create, list and delete the users who log in with a password",
             discussion: "One password serves SCRAM-SHA-256, SCRAM-SHA-512, PLAIN and the schema registry.",
-            examples: [Example("asks for the password", "martlet user add alice")],
-            subcommands: [UserAddCommand.self, UserListCommand.self, UserDeleteCommand.self])
+            examples: [Example("asks for the password", "martlet user create alice")],
+            subcommands: [UserCreateCommand.self, UserListCommand.self, UserDeleteCommand.self])
     }
 }
 
-struct UserAddCommand: ParsableCommand {
+struct UserCreateCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "add", abstract: "Add a user, or give one a new password",
+            commandName: "create", aliases: ["add"], abstract: "Create a user, or give one a new password",
             discussion: "The password is asked for on a terminal; otherwise it is the first line of standard input.",
             examples: [
-                Example("asks for the password", "martlet user add alice"),
-                Example("takes it from a file", "martlet user add alice < password.txt"),
+                Example("asks for the password", "martlet user create alice"),
+                Example("takes it from a file", "martlet user create alice < password.txt"),
             ])
     }
 

@@ -15,7 +15,7 @@ extension ClusterSession {
                 terminal.writeError(
                     """
                     note: there is no user \(name.printable) with a password here. Unless that name logs in by other means, \
-                    check its spelling, or add it: \(hint("martlet user add \(name.shellWord)").printable)
+                    check its spelling, or add it: \(hint("martlet user create \(name.shellWord)").printable)
 
                     """)
             }

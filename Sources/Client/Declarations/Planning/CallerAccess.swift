@@ -36,7 +36,7 @@ struct CallerAccess {
         case .deleteUser(let user) where cluster.caller == .user(user.text):
             "you log in as \(user), so only 'martlet user delete' deletes that user"
         case .setPassword(let user, stored: .different?) where cluster.caller == .user(user.text):
-            "you log in as \(user) with another password, which only 'martlet user add' changes"
+            "you log in as \(user) with another password, which only 'martlet user create' changes"
         case .removeRule(let rule) where rule.permission == .allow && isOwn(rule):
             "only 'martlet acl revoke' removes a rule on which your own access may depend: \(rule.text)"
         case .addRule(let rule) where rule.permission == .deny && isOwn(rule):

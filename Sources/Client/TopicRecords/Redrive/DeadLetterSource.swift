@@ -20,7 +20,7 @@ struct DeadLetterSource {
         }
     }
 
-    /// Fails with INVALID_CONFIG if the group has no dead-letter topic.
+    /// Fails with INVALID_CONFIG if the group has no dead-letter topic, and with GROUP_ID_NOT_FOUND if it is unknown.
     static func find(ofGroup name: String, client: Client, completion: @escaping AdminCompletion<DeadLetterSource>) {
         let described = orFail(completion) { (group: RedrivenGroup) in
             let selected = orFail(completion) { (letters: RecordSelection) in
@@ -46,7 +46,11 @@ struct DeadLetterSource {
             let topic = setting(topicKey)
             guard !topic.isEmpty else {
                 let message = "group \(name) has no dead-letter topic: \(topicKey) is not set"
-                return completion(.failure(ClientError(.broker(.invalidConfig), message)))
+                // Brokers describe the default settings for any name, so the group may not exist at all.
+                let exists = orFail(completion) { (_: GroupDescription) in
+                    completion(.failure(ClientError(.broker(.invalidConfig), message)))
+                }
+                return client.admin.groups.describe(name, completion: exists)
             }
             let copiesRecords = setting("errors.deadletterqueue.copy.record.enable").lowercased() == "true"
             let blocksKeys =

@@ -143,8 +143,7 @@ struct AclSuggestCommand: ParsableCommand {
             examples: [Example("print the commands", "martlet acl suggest")], seeAlso: ["martlet acl grant"])
     }
 
-    @Flag(help: "Add the rules.")
-    var apply = false
+    @OptionGroup var mode: ExecutionOptions
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
@@ -166,7 +165,7 @@ struct AclSuggestCommand: ParsableCommand {
             session.write(output.choose("# not suggested: \(rule.text.printable)\n", result: "unsafe", of: rule.json))
         }
         let safe = rules.filter(\.isSafeToSuggest)
-        if apply { return session.add(safe, output) { session.finish() } }
+        if mode.execute { return session.add(safe, output) { session.finish() } }
         for rule in safe {
             session.write(
                 output.choose(

@@ -23,8 +23,8 @@ struct ClientWatchCommand: ParsableCommand {
 
     @Argument(valueName: "CLIENT-ID", help: "The client id.")
     var clientID: String
-    @Option(valueName: "DURATION", help: "How long the watch lasts, from 1s to 24h.")
-    var `for` = "\(ClientAdmin.defaultWatchMs / 60_000)m"
+    @Option(name: .customLong("for"), unit: .seconds, help: "How long the watch lasts, from 1s to 24h.")
+    var seconds = Int32(ClientAdmin.defaultWatchMs / 1_000)
     @Flag(help: "Print only the first report, or why there is none, and end.")
     var once = false
     @Flag(help: "Only begin the watch.")
@@ -32,7 +32,7 @@ struct ClientWatchCommand: ParsableCommand {
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
-    private var durationMs: Int64 { Instant.duration(self.for) ?? 0 }
+    private var durationMs: Int64 { Int64(seconds) * 1_000 }
 
     func validate() throws {
         guard ClientAdmin.watchDurationsMs.contains(durationMs) else {
@@ -46,7 +46,9 @@ struct ClientWatchCommand: ParsableCommand {
             let admin = ClientAdmin(client: session.client, clientID: clientID)
             let begun = session.requiringClientReports { (_: Void) in
                 guard detach else { return follow(admin, session: session, isFirst: true) }
-                session.write(output.choose("The client is watched for \(self.for).\n", result: "watched", of: nil))
+                session.write(
+                    output.choose(
+                        "The client is watched for \(Waiting.text(durationMs)).\n", result: "watched", of: nil))
                 session.finish()
             }
             admin.watch(forMs: durationMs, completion: begun)

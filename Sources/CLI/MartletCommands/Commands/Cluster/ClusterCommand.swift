@@ -17,7 +17,7 @@ struct ClusterCommand: ParsableCommand {
                 Example("show what would move to empty broker 4", "martlet cluster drain 4 --dry-run"),
             ],
             subcommands: [
-                ClusterShowCommand.self, ClusterBrokersCommand.self, ClusterClientsCommand.self,
+                ClusterDescribeCommand.self, ClusterBrokersCommand.self, ClusterClientsCommand.self,
                 ClusterVerifyCommand.self,
                 ClusterMoveCommand.self, ClusterDrainCommand.self,
                 ClusterBalanceCommand.self, ClusterMaintenanceCommand.self, ClusterDemoteCommand.self,
@@ -25,6 +25,6 @@ struct ClusterCommand: ParsableCommand {
                 ClusterRemoveCommand.self, ClusterSetFeaturesCommand.self,
                 ClusterGrowCommand.self, ClusterShrinkCommand.self, ClusterExportCommand.self,
                 ClusterRecoverCommand.self,
-            ], defaultSubcommand: ClusterShowCommand.self, seeAlso: ["martlet topic describe", "martlet doctor"])
+            ], defaultSubcommand: ClusterDescribeCommand.self, seeAlso: ["martlet topic describe", "martlet doctor"])
     }
 }

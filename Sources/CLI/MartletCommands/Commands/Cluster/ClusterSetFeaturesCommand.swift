@@ -9,7 +9,7 @@ struct ClusterSetFeaturesCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "set-features", abstract: "Raise or lower the levels of the cluster's features",
             discussion: """
-                'martlet cluster show' lists the features with their levels. A level can be raised once all brokers support \
+                'martlet cluster describe' lists the features with their levels. A level can be raised once all brokers support \
                 it, and brokers that do not support it cannot join afterwards. martlet.format.version cannot be lowered.
                 """,
             examples: [
@@ -18,7 +18,7 @@ struct ClusterSetFeaturesCommand: ParsableCommand {
                 Example(
                     "back to those of Kafka 4.3",
                     "martlet cluster set-features --downgrade metadata.version=30 share.version=1"),
-            ], seeAlso: ["martlet cluster show"])
+            ], seeAlso: ["martlet cluster describe"])
     }
 
     @Argument(isRequired: true, valueName: "FEATURE=LEVEL", help: "A feature and its new level. Level 0 turns it off.")

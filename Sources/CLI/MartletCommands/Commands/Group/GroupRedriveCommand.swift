@@ -54,8 +54,7 @@ struct GroupRedriveCommand: ParsableCommand {
     var maxRedrives = 3
     @Flag(help: "Include the letters that earlier runs have sent.")
     var again = false
-    @Flag(help: "Do the redrive.")
-    var execute = false
+    @OptionGroup var mode: ExecutionOptions
     @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Filters") var filters: FilterOptions
@@ -69,7 +68,7 @@ struct GroupRedriveCommand: ParsableCommand {
         try open { redrive, session in
             var total = Redrive.Tally()
             var isInterrupted = false
-            let producer = execute ? Producer(client: session.client, configuration: Redrive.producing) : nil
+            let producer = mode.execute ? Producer(client: session.client, configuration: Redrive.producing) : nil
             // The first interrupt lets the step end, so that nothing is sent twice. A second one ends the command.
             session.onInterrupt = {
                 isInterrupted = true
@@ -95,7 +94,7 @@ struct GroupRedriveCommand: ParsableCommand {
         try open { redrive, session in
             session.call(redrive.findOtherReaders) { found in
                 readers = found
-                if execute {
+                if mode.execute {
                     if let warning = redrive.repetitionWarning { warnings.append(warning) }
                     return session.finish()
                 }
@@ -110,7 +109,7 @@ struct GroupRedriveCommand: ParsableCommand {
             warnings.append("without --in-place, these groups get the written records too: \(names)")
         }
         for warning in warnings {
-            if execute {
+            if mode.execute {
                 try confirmation.requireConfirmation(
                     warning: warning.printable, action: "Send them", declined: "nothing is sent")
             } else {
@@ -141,7 +140,7 @@ struct GroupRedriveCommand: ParsableCommand {
     }
 
     private func show(_ total: Redrive.Tally, of redrive: Redrive, otherReaders: [String], _ session: ClusterSession) {
-        let hasFailed = total.failure != nil || execute && !total.refused.isEmpty
+        let hasFailed = total.failure != nil || mode.execute && !total.refused.isEmpty
         let isComplete = redrive.rest.ranges.isEmpty && !hasFailed
         var text = total.gone.map { "gone: \($0.printable)\n" }.joined()
         text += total.refused.map { "refused: \($0.record.printable): \($0.reason.printable)\n" }.joined()
@@ -153,7 +152,7 @@ struct GroupRedriveCommand: ParsableCommand {
                 "left out, because they no longer block their keys or came back by a reset (see --again): "
             text += "\(counted(total.resolved, "record"))\n"
         }
-        let verb = execute ? "sent" : "would send"
+        let verb = mode.execute ? "sent" : "would send"
         let manner =
             switch (redrive.prefersInPlace, total.written) {
             case (false, _): ""
@@ -163,7 +162,7 @@ struct GroupRedriveCommand: ParsableCommand {
         text += "\(verb) \(counted(total.sent, "record")) back from \(redrive.rest.topic)\(manner)\n"
         session.write(
             output.choose(
-                text, result: !isComplete ? "incomplete" : execute ? "sent" : "planned",
+                text, result: !isComplete ? "incomplete" : mode.execute ? "sent" : "planned",
                 [
                     "group": .string(group), "count": .integer(total.sent), "looping": .integer(total.looping),
                     "gone": .strings(total.gone), "refused": total.json["refused"] ?? .null,
@@ -173,7 +172,7 @@ struct GroupRedriveCommand: ParsableCommand {
                 ]))
         total.unjudged.warn()
         if let failure = total.failure { session.report(failure) }
-        if !execute, total.sent > 0 {
+        if !mode.execute, total.sent > 0 {
             let verb = redrive.prefersInPlace ? "changed" : "written"
             session.terminal.writeError("nothing was \(verb); add --execute to do it\n")
         }

@@ -47,10 +47,7 @@ struct GroupResetOffsetsCommand: ParsableCommand {
     @OptionGroup(title: "Where to") var target: OffsetTargetOptions
     @Option(valueName: "TYPE", help: "The type that the group must have, or gets if it is created.")
     var type: GroupType?
-    @Flag(help: "Set the offsets. Without this option they are only shown.")
-    var execute = false
-    @Flag(help: "Only show the new offsets. This is the default.")
-    var dryRun = false
+    @OptionGroup var mode: ExecutionOptions
     @Option(
         valueName: "FILE", kind: .file,
         help: "Write the new offsets to a file, in the format of kafka-consumer-groups; - is standard output.")
@@ -68,7 +65,6 @@ struct GroupResetOffsetsCommand: ParsableCommand {
         } else if !allTopics, topic.isEmpty {
             throw ValidationError("no topic is given: use --topic or --all-topics")
         }
-        if dryRun, execute { throw ValidationError("--dry-run and --execute exclude each other") }
         if json, export == "-" { throw ValidationError("--json and --export - exclude each other") }
     }
 
@@ -79,7 +75,7 @@ struct GroupResetOffsetsCommand: ParsableCommand {
                 session: session, group: group, type: type, topics: topic,
                 target: listed.map(OffsetTarget.listed) ?? target.target(now: session.eventLoop.wallTime)
                     ?? .current,
-                output: OffsetReset.Output(isJSON: json, export: export), executes: execute)
+                output: OffsetReset.Output(isJSON: json, export: export), executes: mode.execute)
             reset.start()
         }
     }

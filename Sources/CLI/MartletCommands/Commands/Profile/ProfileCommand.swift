@@ -14,7 +14,9 @@ struct ProfileCommand: ParsableCommand {
                 profiles are in ~/.config/martlet/profiles.toml.
                 """,
             examples: [Example("work with another cluster", "martlet profile use production")],
-            subcommands: [ProfileListCommand.self, ProfileAddCommand.self, ProfileUseCommand.self])
+            subcommands: [
+                ProfileListCommand.self, ProfileCreateCommand.self, ProfileUseCommand.self, ProfileDeleteCommand.self,
+            ])
     }
 }
 
@@ -43,19 +45,19 @@ struct ProfileListCommand: ParsableCommand {
             let mark = profile.name == profiles.current ? "*" : " "
             table.append([mark, profile.name, profile.bootstrap ?? "-", profile.commandConfig ?? "-"])
         }
-        if table.isEmpty { return terminal.writeError("there is no profile; 'martlet profile add' makes one\n") }
+        if table.isEmpty { return terminal.writeError("there is no profile; 'martlet profile create' makes one\n") }
         try terminal.write(table.fitted)
     }
 }
 
-struct ProfileAddCommand: ParsableCommand {
+struct ProfileCreateCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "add", abstract: "Add a profile",
+            commandName: "create", aliases: ["add"], abstract: "Create a profile",
             examples: [
                 Example(
                     "a secured cluster",
-                    "martlet profile add production -b kafka:9093 --command-config client.properties")
+                    "martlet profile create production -b kafka:9093 --command-config client.properties")
             ])
     }
 
@@ -116,5 +118,24 @@ struct ProfileUseCommand: ParsableCommand {
             output.choose(
                 "commands use \(name.map { "the profile \($0)" } ?? "no profile") now\n", result: "set",
                 ["profile": .nullable(name)]))
+    }
+}
+
+struct ProfileDeleteCommand: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(
+            commandName: "delete", abstract: "Delete a profile",
+            discussion: "The file with its client settings stays. The current profile cannot be deleted.",
+            examples: [Example("forget a cluster", "martlet profile delete staging")])
+    }
+
+    @Argument(help: "The name of the profile.")
+    var name: String
+    @OptionGroup var output: OutputOptions
+
+    func run() throws {
+        try Profiles().save(deleting: name)
+        try Terminal.current().write(
+            output.choose("deleted the profile \(name)\n", result: "deleted", ["profile": .string(name)]))
     }
 }

@@ -40,8 +40,7 @@ struct ReplayCommand: ParsableCommand {
     var record: [RecordArgument]
     @Option(valueName: "LEVEL", help: "With read_uncommitted, records of aborted and open transactions are copied too.")
     var isolation: IsolationArgument = .readCommitted
-    @Flag(help: "Write the records.")
-    var execute = false
+    @OptionGroup var mode: ExecutionOptions
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Filters") var filters: FilterOptions
     @OptionGroup(title: "Filters") var binary: BinaryFormatOptions
@@ -62,7 +61,9 @@ struct ReplayCommand: ParsableCommand {
                 session.admin.topics.find(PartitionSelection(topic: target, partitions: nil), completion: $0)
             }) { _ in
                 select(session) { selection in
-                    ReplayRun(selection, filter, isolationLevel: isolation.level, to: execute ? target : nil, session) {
+                    ReplayRun(
+                        selection, filter, isolationLevel: isolation.level, to: mode.execute ? target : nil, session
+                    ) {
                         show($0, session)
                     }.start()
                 }
@@ -86,12 +87,12 @@ struct ReplayCommand: ParsableCommand {
 
     private func show(_ outcome: ReplayRun.Outcome, _ session: ClusterSession) {
         var text = outcome.preview.isEmpty ? "" : outcome.preview.fitted
-        text += "\(execute ? "replayed" : "would replay") \(grouped(outcome.matches)) of "
+        text += "\(mode.execute ? "replayed" : "would replay") \(grouped(outcome.matches)) of "
         text += "\(counted(outcome.scanned, "record")) from \(source) to \(target)\n"
         let isComplete = outcome.status == .success
         session.write(
             output.choose(
-                text, result: !isComplete ? "incomplete" : execute ? "replayed" : "planned",
+                text, result: !isComplete ? "incomplete" : mode.execute ? "replayed" : "planned",
                 [
                     "source": .string(source), "target": .string(target), "records": .integer(outcome.matches),
                     "scanned": .integer(outcome.scanned), "deleted": .integer(outcome.deleted),
@@ -106,7 +107,7 @@ struct ReplayCommand: ParsableCommand {
         ]
         session.warn(gaps.filter { $1 > 0 }.map { "\($0): \(grouped($1))" })
         outcome.unjudged.warn()
-        if execute {
+        if mode.execute {
             for (partition, range) in outcome.rest.sorted(by: { $0.key < $1.key }) {
                 session.terminal.writeError(
                     "left to replay: --partition \(partition.partition) --from \(range.lowerBound)\n")

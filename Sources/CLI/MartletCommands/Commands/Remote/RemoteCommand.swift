@@ -18,7 +18,7 @@ struct RemoteCommand: ParsableCommand {
                 RemoteCheckCommand.self, RemoteStatusCommand.self, RemoteCheckpointCommand.self,
                 RemotePointsCommand.self, RemoteVerifyCommand.self, RemoteRestoreCommand.self,
                 RemoteSkipDamageCommand.self,
-                RemoteDisableCommand.self, RemoteEnableCommand.self, RemoteClaimCommand.self, RemoteRemoveCommand.self,
+                RemoteDisableCommand.self, RemoteEnableCommand.self, RemoteClaimCommand.self, RemoteDeleteCommand.self,
             ], seeAlso: ["martlet doctor"])
     }
 }

@@ -13,10 +13,10 @@ struct RemoteDisableCommand: ParsableCommand {
             commandName: "disable", abstract: "End the backup",
             discussion: """
                 The cluster forgets its store, and the brokers can then start without martlet.remote.url. The store \
-                keeps its restore points until 'martlet remote remove' deletes it.
+                keeps its restore points until 'martlet remote delete' deletes it.
                 """,
             examples: [Example("end the backup", "martlet remote disable")],
-            seeAlso: ["martlet remote enable", "martlet remote remove"])
+            seeAlso: ["martlet remote enable", "martlet remote delete"])
     }
 
     @Flag(help: "Also while partitions recover from the bucket. They lose the records that they have not downloaded.")
@@ -88,7 +88,7 @@ struct RemoteClaimCommand: ParsableCommand {
                 deletes nothing in the old store, and tiered topics keep their records.
                 """,
             examples: [Example("give this cluster a store of its own", "martlet remote claim")],
-            seeAlso: ["martlet remote status", "martlet remote remove"])
+            seeAlso: ["martlet remote status", "martlet remote delete"])
     }
 
     @OptionGroup var output: OutputOptions

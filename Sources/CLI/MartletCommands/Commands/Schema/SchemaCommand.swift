@@ -16,7 +16,7 @@ struct SchemaCommand: ParsableCommand {
                 Example("what the latest version changed", "martlet schema diff views-value"),
             ],
             subcommands: [
-                SchemaListCommand.self, SchemaShowCommand.self, SchemaRegisterCommand.self, SchemaCheckCommand.self,
+                SchemaListCommand.self, SchemaDescribeCommand.self, SchemaRegisterCommand.self, SchemaCheckCommand.self,
                 SchemaDiffCommand.self, SchemaSampleCommand.self, SchemaCompatibilityCommand.self,
                 SchemaDeleteCommand.self,
             ], seeAlso: ["martlet produce", "martlet consume"])

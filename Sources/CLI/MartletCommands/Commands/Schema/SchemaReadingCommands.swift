@@ -14,7 +14,7 @@ struct SchemaListCommand: ParsableCommand {
             examples: [
                 Example("each subject with its latest version", "martlet schema list"),
                 Example("all versions of one subject", "martlet schema list views-value"),
-            ], seeAlso: ["martlet schema show"])
+            ], seeAlso: ["martlet schema describe"])
     }
 
     @Argument(valueName: "SUBJECT", help: "The subject whose versions are listed.")
@@ -33,7 +33,7 @@ struct SchemaListCommand: ParsableCommand {
         guard !schemas.isEmpty else {
             return terminal.writeError("There are no schemas; 'martlet schema register SUBJECT FILE' adds one.\n")
         }
-        var table = TextTable(["SUBJECT", "VERSION", "ID", "TYPE", ""])
+        var table = TextTable(["subject", "version", "id", "type", ""])
         for schema in schemas {
             let remark = schema.json["deleted"] == .bool(true) ? "deleted" : ""
             table.append([schema.subject, "\(schema.version)", "\(schema.id)", schema.content.type.rawValue, remark])
@@ -42,14 +42,14 @@ struct SchemaListCommand: ParsableCommand {
     }
 }
 
-struct SchemaShowCommand: ParsableCommand {
+struct SchemaDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "show", abstract: "Print a schema",
+            commandName: "describe", aliases: ["show"], abstract: "Print a schema",
             examples: [
-                Example("the latest version", "martlet schema show views-value"),
-                Example("the first version, into a file", "martlet schema show views-value@1 > view.avsc"),
-                Example("the schema that a record names", "martlet schema show --id 7"),
+                Example("the latest version", "martlet schema describe views-value"),
+                Example("the first version, into a file", "martlet schema describe views-value@1 > view.avsc"),
+                Example("the schema that a record names", "martlet schema describe --id 7"),
             ], seeAlso: ["martlet schema list", "martlet schema diff"])
     }
 

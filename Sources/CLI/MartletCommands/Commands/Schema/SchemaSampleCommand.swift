@@ -20,7 +20,7 @@ struct SchemaSampleCommand: ParsableCommand {
                 Example(
                     "write it to a topic",
                     "martlet schema sample views-value | martlet produce views --schema views-value"),
-            ], seeAlso: ["martlet schema show", "martlet produce"])
+            ], seeAlso: ["martlet schema describe", "martlet produce"])
     }
 
     @Argument(valueName: "SUBJECT[@VERSION]", help: "The subject, and a version other than the latest.")

@@ -90,7 +90,7 @@ public struct StoreClaim {
         } completion: { isSwitched in
             guard let isSwitched else { return completion(.failure(.metadataNotStored)) }
             let refusal = RemoteError.other(
-                "the backup has gone on meanwhile. Remove the unused store \(new.id) with 'martlet remote remove'")
+                "the backup has gone on meanwhile. Remove the unused store \(new.id) with 'martlet remote delete'")
             completion(isSwitched ? .success(new.id) : .failure(refusal))
         }
     }

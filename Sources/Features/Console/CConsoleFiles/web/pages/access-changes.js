@@ -24,7 +24,7 @@ export function setPassword(existing) {
       field("Password", input("password", { required: true, type: "password", autocomplete: "new-password" })),
     ],
     read: values => ({ user: existing, ...values }),
-    command: ({ user }) => commands.martlet("user add", [user || "NAME"]),
+    command: ({ user }) => commands.martlet("user create", [user || "NAME"]),
     run: ({ user, password }) => api.put(api.path`/users/${user}`, { password }).then(() => `Saved ${user}.`),
   });
 }

@@ -4,17 +4,17 @@ import MartletMetadata
 import MartletRemoteStorage
 import MartletTextFormats
 
-struct RemoteRemoveCommand: ParsableCommand {
+struct RemoteDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "remove", abstract: "Delete a store that no cluster uses any more",
+            commandName: "delete", aliases: ["remove"], abstract: "Delete a store that no cluster uses any more",
             discussion: """
                 Deletes all restore points and records of one store, for example after the test of a restore. It refuses \
                 while a cluster that was restored from the store still needs its objects. If the command is interrupted, \
                 run it again. No broker is needed.
                 """,
             examples: [
-                Example("delete a store", "martlet remote remove s3://backups/production --store 5f0c4be2d1a07355")
+                Example("delete a store", "martlet remote delete s3://backups/production --store 5f0c4be2d1a07355")
             ], seeAlso: ["martlet remote points", "martlet remote disable"])
     }
 

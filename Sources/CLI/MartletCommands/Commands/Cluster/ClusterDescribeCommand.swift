@@ -4,18 +4,19 @@ import MartletCommandSession
 import MartletKafkaClientCore
 import MartletPlainText
 
-struct ClusterShowCommand: ParsableCommand {
+struct ClusterDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "show", abstract: "Show brokers, features, log directories and their sizes",
+            commandName: "describe", aliases: ["show"],
+            abstract: "Show brokers, features, log directories and their sizes",
             discussion: """
                 This is what 'martlet cluster' does without a further command. If a broker does not use a log directory \
                 because of an error, the command ends with status 1 after it has shown everything. It is therefore \
                 suitable for monitoring.
                 """,
             examples: [
-                Example("the cluster of a broker", "martlet cluster show --bootstrap localhost:9092"),
-                Example("as one JSON object", "martlet cluster show --json"),
+                Example("the cluster of a broker", "martlet cluster describe --bootstrap localhost:9092"),
+                Example("as one JSON object", "martlet cluster describe --json"),
             ], seeAlso: ["martlet cluster brokers", "martlet config get"])
     }
 
