@@ -3,9 +3,6 @@ import MartletPlainText
 
 /// Checks of the backup in an object store.
 extension Diagnosis {
-    /// A few partial points in a row are normal while a broker restarts.
-    private static let toleratedIntervals: Int64 = 5
-
     mutating func examineBackup(_ status: ManageBackupResponse) {
         switch status.kind {
         case .notConfigured, nil: return
@@ -33,9 +30,8 @@ extension Diagnosis {
                     "Consumers stop at these offsets, and a restore lacks them. A trim also deletes the records before them.",
                 fix: "put the objects back, or trim the topics past the offsets in: martlet remote status")
         }
-        let isOld = age < 0 || age / Self.toleratedIntervals > status.intervalMs
         let reasons = status.problems.joined(separator: "; ")
-        if isOld, age >= 0 || !reasons.isEmpty {
+        if !status.hasRecentPoint, age >= 0 || !reasons.isEmpty {
             let what =
                 age < 0 ? "there is no complete restore point" : "the newest restore point is \(Waiting.text(age)) old"
             find(
@@ -48,5 +44,15 @@ extension Diagnosis {
                 why: "If it lasts, restore points grow old or lack records, or old objects are not deleted.",
                 fix: "martlet remote status")
         }
+    }
+}
+
+extension ManageBackupResponse {
+    /// A few partial points in a row are normal while a broker restarts.
+    private static let toleratedIntervals: Int64 = 5
+
+    /// Whether there is a complete restore point that is at most a few intervals old.
+    package var hasRecentPoint: Bool {
+        completePointAgeMs >= 0 && completePointAgeMs / Self.toleratedIntervals <= intervalMs
     }
 }

@@ -44,10 +44,14 @@ struct MirrorListCommand: ParsableCommand {
 struct MirrorStatusCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "status", abstract: "Show how far each partition is mirrored, and what is in the way",
+            commandName: "status", aliases: ["describe"],
+            abstract: "Show how far each partition is mirrored, and what is in the way",
             discussion: """
                 'verified' is the offset up to which each batch had the right checksum when it arrived and when it was read back \
                 from the disk. 'behind' is how long ago the mirrored partition last had all that the source had.
+
+                The exit status is 1 if a mirror has a problem, or if a partition is halted, waiting or unknown. A lag or a \
+                pause is no failure.
                 """,
             examples: [
                 Example("all mirrors", "martlet mirror status"),
@@ -69,7 +73,7 @@ struct MirrorStatusCommand: ParsableCommand {
                     json ? "\($0.json)\n" : $0.text(session.terminal.outputStyle, hint: session.hint)
                 }
                 session.write(texts.joined(separator: json ? "" : "\n"))
-                session.finish()
+                session.finish(mirrors.contains(where: \.isTroubled) ? .failure : .success)
             }
         }
     }

@@ -12,8 +12,11 @@ struct RemoteStatusCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "status", abstract: "Show how old the backup is, and how far a restore has come",
-            discussion:
-                "The exit status is 0 even if the backup has a problem. For a check that fails, use 'martlet doctor'.",
+            discussion: """
+                The exit status is 1 unless the backup runs, has a complete restore point from the last five intervals, \
+                and shows neither a problem nor lost records. With --wait it is 0 when the restore has ended, even if \
+                the new backup has no point yet.
+                """,
             examples: [
                 Example("show the status", "martlet remote status"),
                 Example("wait for the end of a restore", "martlet remote status --wait"),
@@ -34,7 +37,9 @@ struct RemoteStatusCommand: ParsableCommand {
             guard wait, status.recoveringPartitions > 0 else {
                 if wait { session.terminal.writeError("no partition has to be downloaded any more\n") }
                 session.write(output.choose(status.text, object: status.json))
-                return session.finish()
+                let isRestored = wait && status.kind != .notConfigured
+                guard !isRestored, let reason = status.failureReason else { return session.finish() }
+                return session.refuse(reason, nil)
             }
             let progress = ([status.recoveryText] + status.problems).map { "\($0.printable)\n" }.joined()
             if progress != lastProgress { session.terminal.writeError(progress) }
@@ -53,6 +58,14 @@ extension ManageBackupResponse {
         case .disabled: "disabled"
         case nil: "unknown"
         }
+    }
+
+    /// Why the backup cannot be relied on; nil if it can.
+    fileprivate var failureReason: String? {
+        if kind != .running { return "the backup is \(stateName)" }
+        if !problems.isEmpty { return "the backup has a problem" }
+        if damage.contains(where: { $0.kind == .lost }) { return "the backup has lost records" }
+        return hasRecentPoint ? nil : "the backup has no recent complete restore point"
     }
 
     var recoveryText: String {
