@@ -75,7 +75,8 @@ extension Option {
 
     /// A duration that may be omitted. The value counts `unit`.
     public init(name: NameSpecification = .long, unit: DurationUnit, help: String) where Value == Int? {
-        let storage = ValueStorage<Int?>(.some(nil)) { (text, _) throws(InvalidArgument) in try unit.parse(text) as Int }
+        let storage = ValueStorage<Int?>(.some(nil)) { (text, _) throws(InvalidArgument) in try unit.parse(text) as Int
+        }
         self.init(storage, name, "DURATION", .text, help, defaultText: nil)
     }
 

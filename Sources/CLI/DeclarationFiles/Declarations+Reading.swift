@@ -1,6 +1,7 @@
 import MartletAuthorization
 import MartletDeclarations
 import MartletMetadata
+import MartletRegistryProtocol
 import MartletYAML
 
 extension Declarations {
@@ -15,10 +16,15 @@ extension Declarations {
         let root = try YAMLNode(parsing: bytes)
         let emptiness = YAMLError(line: root.line, "the file declares nothing")
         guard root.content != .null else { throw emptiness }
-        let file = try Fields(root, of: "the file", keys: ["topics", "queues", "users", "acls", "quotas"])
+        let keys = ["topics", "queues", "schemas", "users", "acls", "quotas", "cluster"]
+        let file = try Fields(root, of: "the file", keys: keys)
 
+        if let cluster = try file.fields("cluster", of: "the cluster", keys: ["config"]) {
+            clusterSettings = ClusterSettingsDeclaration(line: cluster.line, settings: try cluster.settings())
+        }
         for node in try file.list("topics") { topics.append(try TopicDeclaration(node)) }
         for node in try file.list("queues") { try readQueue(node) }
+        try readSchemas(file.list("schemas"))
         for node in try file.list("users") { users.append(try UserDeclaration(node)) }
         for node in try file.list("quotas") { quotas.append(try QuotaDeclaration(node)) }
         try readAcls(file.list("acls"))
@@ -26,6 +32,7 @@ extension Declarations {
 
         try refuseDuplicates(topics.map { ($0.name, $0.line) }, "this topic is declared")
         try refuseDuplicates(queues.map { ($0.group, $0.line) }, "a queue with this group is declared")
+        try refuseDuplicates(schemas.map { (SubjectName($0.subject), $0.line) }, "this subject is declared")
         try refuseDuplicates(users.map { ($0.name, $0.line) }, "this user is declared")
         try refuseDuplicates(quotas.map { ($0.entity.canonical, $0.line) }, "this quota is declared")
         try refuseDuplicates(acls.map { ($0.rules, $0.line) }, "these rules are declared")

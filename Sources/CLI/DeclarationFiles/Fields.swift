@@ -98,7 +98,14 @@ struct Fields {
         return entries
     }
 
-    private func name(in node: YAMLNode, key: String) throws(YAMLError) -> String {
+    /// A mapping with known keys.
+    func fields(_ key: String, of subject: String, keys: [String]) throws(YAMLError) -> Fields? {
+        guard let node = values[key], node.content != .null else { return nil }
+        return try Fields(node, of: subject, keys: keys)
+    }
+
+    /// The text of a node, which is not empty. `key` is for the error.
+    func name(in node: YAMLNode, key: String) throws(YAMLError) -> String {
         guard case .scalar(let text) = node.content, (1...Fields.maximumNameBytes).contains(text.utf8.count) else {
             throw YAMLError(line: node.line, "\(key) must be a text of 1 to \(Fields.maximumNameBytes) bytes")
         }

@@ -1,6 +1,7 @@
 import MartletAuthorization
 import MartletBytes
 import MartletMetadata
+import MartletRegistryProtocol
 
 /// A kind of change that cannot be taken back, and that therefore has to be allowed.
 package enum Risk: String, CaseIterable, Sendable {
@@ -11,7 +12,7 @@ package enum Risk: String, CaseIterable, Sendable {
     case uncleanElection = "unclean-election"
 }
 
-/// The change of a topic's setting, or of a quota's limit.
+/// The change of a setting, or of a quota's limit.
 package struct Edit<Value: Equatable & Sendable>: Equatable, Sendable {
     package let name: String
     /// nil if it has no value.
@@ -23,6 +24,7 @@ package struct Edit<Value: Equatable & Sendable>: Equatable, Sendable {
 /// One step of a plan.
 package struct Change: Equatable, Sendable {
     package enum Action: Equatable, Sendable {
+        case configureCluster([Edit<String>])
         case createTopic(TopicDeclaration)
         case alterSettings(topic: String, [Edit<String>])
         case addPartitions(topic: String, from: Int32, to: Int32)
@@ -30,8 +32,11 @@ package struct Change: Equatable, Sendable {
         case configureGroup(String, [Edit<String>])
         /// Puts a share group at the first job of a topic.
         case startGroup(String, topic: String)
-        case deleteGroup(String)
-        case deleteGroupSettings(group: String, names: [String])
+        /// Deletes its two topics, its group and the group's settings.
+        case deleteQueue(QueueDeclaration)
+        case setCompatibility(subject: String, from: String, to: CompatibilityLevel)
+        case registerSchema(subject: String)
+        case deleteSubject(String)
         /// `stored` is nil for a new user.
         case setPassword(user: Name, stored: ClusterState.Password?)
         case deleteUser(Name)
@@ -52,7 +57,12 @@ extension Change.Action {
     enum Stage: Comparable {
         /// No worker meets a job under the brokers' defaults.
         case groupSettings
+        /// A topic has its own retention before the default gets shorter.
+        case topicSettings
+        /// A new topic gets the declared defaults.
+        case clusterSettings
         case topics
+        case schemas
         case groupPositions
         case quotas
         /// With `allow.everyone.if.no.acl.found`, the cluster's first rule shuts out everybody whom it does not name.
@@ -66,28 +76,28 @@ extension Change.Action {
         case revokedGrants
         case deletedUsers
         case revokedDenials
-        /// The brokers refuse this while workers run, which saves the queue's topics too.
-        case deletedGroups
+        case deletedSubjects
         /// Records are deleted only when everything else has worked.
         case deletedTopics
-        case deletedGroupSettings
     }
 
     /// - Parameter caller: nil if it is not known.
     func stage(caller: Principal?) -> Stage {
         switch self {
-        case .createTopic, .alterSettings, .addPartitions: .topics
+        case .alterSettings: .topicSettings
+        case .configureCluster: .clusterSettings
+        case .createTopic, .addPartitions: .topics
         case .configureGroup: .groupSettings
         case .startGroup: .groupPositions
-        case .deleteGroup: .deletedGroups
-        case .deleteGroupSettings: .deletedGroupSettings
+        case .setCompatibility, .registerSchema: .schemas
+        case .deleteSubject: .deletedSubjects
         case .alterQuota: .quotas
         case .addRule(let rule) where rule.permission == .deny: .denials
         case .addRule(let rule): rule.isOfAdministration && rule.mayApply(to: caller) ? .administrators : .grants
         case .setPassword: .passwords
         case .removeRule(let rule): rule.permission == .allow ? .revokedGrants : .revokedDenials
         case .deleteUser: .deletedUsers
-        case .deleteTopic: .deletedTopics
+        case .deleteTopic, .deleteQueue: .deletedTopics
         }
     }
 }

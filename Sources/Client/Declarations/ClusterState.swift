@@ -34,8 +34,31 @@ package struct ClusterState: Sendable {
         package var settings: [String: String] = [:]
         /// The topics in which it has a position.
         package var topics: Set<String> = []
-        /// For an absent queue: how a group that stays uses one of its topics, in words; nil if none does.
-        package var otherUse: String?
+
+        package init() {}
+    }
+
+    /// What the schema registry has under a declared subject.
+    package struct Subject: Sendable {
+        /// What the registry says of the declared schema.
+        package enum Check: Sendable {
+            case registered(version: Int)
+            case compatible
+            /// It is invalid, or breaks the present compatibility level.
+            case refused(reason: String)
+            /// It refers to a schema that is not registered yet.
+            case unknown
+
+            package var isRegistered: Bool {
+                if case .registered = self { true } else { false }
+            }
+        }
+
+        /// nil if the subject has no versions.
+        package var latestVersion: Int?
+        /// The level in force, in the registry's spelling. It is read only if one is declared.
+        package var compatibility = ""
+        package var check = Check.unknown
 
         package init() {}
     }
@@ -50,6 +73,10 @@ package struct ClusterState: Sendable {
         case unknown
     }
 
+    /// The settings that were made at run time for all brokers.
+    package var clusterSettings: [String: String] = [:]
+    /// The declared subjects.
+    package var subjects: [String: Subject] = [:]
     /// The declared topics that exist.
     package var topics: [String: Topic] = [:]
     /// The groups of the declared queues.

@@ -1,11 +1,15 @@
 import MartletBytes
 import MartletMetadata
+import MartletRegistryProtocol
 
 /// What a file says that a cluster shall have, or shall not have. No thing is declared in two ways.
 package struct Declarations: Equatable, Sendable {
+    package var clusterSettings: ClusterSettingsDeclaration?
     /// They include the two topics of each queue.
     package var topics: [TopicDeclaration] = []
     package var queues: [QueueDeclaration] = []
+    /// A schema comes after those to which it refers.
+    package var schemas: [SchemaDeclaration] = []
     package var users: [UserDeclaration] = []
     package var acls: [AclDeclaration] = []
     package var quotas: [QuotaDeclaration] = []
@@ -16,6 +20,18 @@ package struct Declarations: Equatable, Sendable {
 /// Whether a declared thing shall exist.
 package enum Presence: String, CaseIterable, Sendable {
     case present, absent
+}
+
+/// Settings for all brokers, as `martlet config set --broker default` makes them.
+package struct ClusterSettingsDeclaration: Equatable, Sendable {
+    package let line: Int
+    /// By Kafka's names, without units.
+    package let settings: [String: String]
+
+    package init(line: Int, settings: [String: String]) {
+        self.line = line
+        self.settings = settings
+    }
 }
 
 package struct TopicDeclaration: Equatable, Sendable {
@@ -57,6 +73,36 @@ package struct QueueDeclaration: Equatable, Sendable {
         self.presence = presence
         self.settings = settings
     }
+}
+
+/// A subject of the schema registry, and a schema that shall be one of its versions.
+package struct SchemaDeclaration: Equatable, Sendable {
+    package struct File: Equatable, Sendable {
+        package let path: String
+        /// nil if the ending of the path shows it.
+        package let type: SchemaType?
+
+        package init(path: String, type: SchemaType?) {
+            self.path = path
+            self.type = type
+        }
+    }
+
+    package let line: Int
+    package let subject: String
+    /// nil if the subject shall be absent.
+    package var file: File?
+    /// Each is to the latest version of its subject.
+    package var references: [SchemaReference] = []
+    /// nil leaves it as it is.
+    package var compatibility: CompatibilityLevel?
+
+    package init(line: Int, subject: String) {
+        self.line = line
+        self.subject = subject
+    }
+
+    package var presence: Presence { file == nil ? .absent : .present }
 }
 
 package struct UserDeclaration: Equatable, Sendable {

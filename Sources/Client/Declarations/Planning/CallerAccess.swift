@@ -26,7 +26,8 @@ struct CallerAccess {
         switch change.action {
         case .setPassword, .deleteUser, .addRule, .removeRule: true
         case .createTopic, .alterSettings, .addPartitions, .deleteTopic, .alterQuota: false
-        case .configureGroup, .startGroup, .deleteGroup, .deleteGroupSettings: false
+        case .configureGroup, .startGroup, .deleteQueue, .configureCluster: false
+        case .setCompatibility, .registerSchema, .deleteSubject: false
         }
     }
 

@@ -4,10 +4,14 @@ extension Plan {
     /// - Parameter prunes: whether the settings, rules and limits that the declared things have besides are removed.
     package init(for declarations: Declarations, in cluster: ClusterState, prunes: Bool) {
         self.init()
+        if let settings = declarations.clusterSettings {
+            ClusterSettingsPlanner(cluster: cluster).add(settings, to: &self)
+        }
         let topics = TopicPlanner(cluster: cluster, prunes: prunes)
         for topic in declarations.topics { topics.add(topic, to: &self) }
         let queues = QueuePlanner(cluster: cluster, prunes: prunes)
         for queue in declarations.queues { queues.add(queue, to: &self) }
+        SchemaPlanner(cluster: cluster).add(declarations.schemas, to: &self)
         let quotas = QuotaPlanner(cluster: cluster, prunes: prunes)
         for quota in declarations.quotas { quotas.add(quota, to: &self) }
         let users = UserPlanner(cluster: cluster)
@@ -18,6 +22,6 @@ extension Plan {
         obstacles += CallerAccess(cluster: cluster).obstacles(to: changes, topics: declarations.topics)
         let effects = EffectCheck(declarations: declarations, cluster: cluster)
         obstacles += effects.obstacles
-        warnings = effects.warnings(about: changes)
+        warnings += effects.warnings(about: changes)
     }
 }

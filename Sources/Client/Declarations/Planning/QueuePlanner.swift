@@ -7,7 +7,8 @@ struct QueuePlanner {
 
     func add(_ queue: QueueDeclaration, to plan: inout Plan) {
         let existing = cluster.groups[queue.group] ?? ClusterState.Group()
-        if let reason = obstacle(to: queue, existing: existing) {
+        guard existing.existence != .otherType else {
+            let reason = "the group \(queue.group) is not a share group"
             plan.obstacles.append(Plan.Obstacle(line: queue.line, reason: reason))
             return
         }
@@ -18,41 +19,24 @@ struct QueuePlanner {
                 plan.changes.append(Change(action: .startGroup(queue.group, topic: queue.topic), line: queue.line))
             }
         case .absent:
-            if existing.existence == .shareGroup {
-                plan.changes.append(Change(action: .deleteGroup(queue.group), line: queue.line, risks: [.deletion]))
-            }
-            if !existing.settings.isEmpty {
-                let action = Change.Action.deleteGroupSettings(
-                    group: queue.group, names: existing.settings.keys.sorted())
-                plan.changes.append(Change(action: action, line: queue.line, risks: [.deletion]))
-            }
+            addDeletion(of: queue, existing: existing, to: &plan)
         }
     }
 
-    private func obstacle(to queue: QueueDeclaration, existing: ClusterState.Group) -> String? {
-        if existing.existence == .otherType { return "the group \(queue.group) is not a share group" }
-        guard queue.presence == .absent else { return nil }
-        if let other = existing.topics.subtracting([queue.topic]).min() {
-            return "the group \(queue.group) cannot be deleted, since it also reads the topic \(other)"
-        }
-        // With a wrong name of the group, the topics would be deleted under running workers.
-        if existing.settings.isEmpty, cluster.topics[queue.topic] != nil {
-            return "the topic \(queue.topic) is no queue with the group \(queue.group)"
-        }
-        if let letters = existing.settings[GroupSetting.errorsDeadletterqueueTopicName.name],
-            letters != queue.deadLetterTopic
-        {
-            return "the group \(queue.group) writes its dead letters to \(letters); give that as deadLetterTopic"
-        }
-        if let use = existing.otherUse { return "the queue \(queue.topic) cannot be deleted, since \(use)" }
-        return nil
+    /// Replaces the deletions of the queue's topics by one change, which has the checks and the order of `martlet queue delete`.
+    private func addDeletion(of queue: QueueDeclaration, existing: ClusterState.Group, to plan: inout Plan) {
+        let topics = [queue.topic, queue.deadLetterTopic].filter { cluster.topics[$0] != nil }
+        if topics.isEmpty, existing.existence == .missing, existing.settings.isEmpty { return }
+        let topicDeletions = topics.map(Change.Action.deleteTopic)
+        plan.changes.removeAll { topicDeletions.contains($0.action) }
+        plan.changes.append(Change(action: .deleteQueue(queue), line: queue.line, risks: [.deletion]))
     }
 
     private func addSettings(of queue: QueueDeclaration, existing: ClusterState.Group, to plan: inout Plan) {
         var edits: [Edit<String>] = []
         for (name, value) in queue.settings.sorted(by: { $0.key < $1.key }) {
             let old = existing.settings[name]
-            if let old, areEqual(old, value, asSetting: name) { continue }
+            if let old, areEqual(old, value, as: GroupKey.key(name)?.definition) { continue }
             edits.append(Edit(name: name, old: old, new: value))
         }
         let undeclared = existing.settings.filter {
@@ -67,12 +51,5 @@ struct QueuePlanner {
         }
         guard !edits.isEmpty else { return }
         plan.changes.append(Change(action: .configureGroup(queue.group, edits), line: queue.line))
-    }
-
-    private func areEqual(_ left: String, _ right: String, asSetting name: String) -> Bool {
-        guard let key = GroupKey.key(name)?.definition, let leftValue = try? key.parse(left),
-            let rightValue = try? key.parse(right)
-        else { return left == right }
-        return leftValue == rightValue
     }
 }

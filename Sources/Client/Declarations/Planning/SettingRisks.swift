@@ -30,6 +30,28 @@ extension Risk {
         }
         return risks
     }
+
+    /// The risks of settings for all brokers, to the topics that have no values of their own.
+    ///
+    /// - Parameter brokerSettings: the values in force at each broker; empty if unknown.
+    static func of(newDefaults: [String: String], brokerSettings: [[String: String]]) -> Set<Risk> {
+        let new = TopicSettings(settings: BrokerSettings(), cluster: newDefaults)
+        let changed = ofUnknownValue.filter { new.effective($0.key).source == .dynamicDefaultBroker }
+        guard !brokerSettings.isEmpty else { return Set(changed.values.joined()) }
+        var risks: Set<Risk> = []
+        for broker in brokerSettings {
+            let old = TopicSettings(settings: BrokerSettings(), broker: broker)
+            // The defaults of compaction matter also where only single topics are compacted.
+            for overrides in [[:], [TopicKey.cleanupPolicy.name: "compact"]] {
+                var before: [String: String] = [:]
+                for key in ofUnknownValue.keys { before[key.name] = old.effective(key, topic: overrides).text }
+                var after = before
+                for key in changed.keys { after[key.name] = new.effective(key, topic: overrides).text }
+                risks.formUnion(Cleanup(before).risks(ofBecoming: Cleanup(after)))
+            }
+        }
+        return risks
+    }
 }
 
 /// What a topic's settings say about the loss of records. A limit that does not apply is `Int64.max`.

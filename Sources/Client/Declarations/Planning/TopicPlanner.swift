@@ -60,8 +60,9 @@ struct TopicPlanner {
         var edits: [Edit<String>] = []
         for (name, value) in declared.settings.sorted(by: { $0.key < $1.key }) {
             let old = existing.settings[name]
+            let key = TopicKey(rawValue: name)?.definition
             // An equal default is not enough, since it may change.
-            if existing.overrides.contains(name), let old, areEqual(old, value, asSetting: name) { continue }
+            if existing.overrides.contains(name), let old, areEqual(old, value, as: key) { continue }
             edits.append(Edit(name: name, old: old, new: value))
         }
         let undeclared = existing.overrides.subtracting(declared.settings.keys)
@@ -76,14 +77,5 @@ struct TopicPlanner {
         let risks = Risk.of(edits, to: existing.settings, brokerSettings: cluster.brokerSettings)
         let action = Change.Action.alterSettings(topic: declared.name, edits)
         plan.changes.append(Change(action: action, line: declared.line, risks: risks))
-    }
-
-    /// Brokers describe a value in their own spelling: `0.50` as `0.5`, `TRUE` as `true`, `a, b` as `a,b`.
-    private func areEqual(_ left: String, _ right: String, asSetting name: String) -> Bool {
-        guard let key = TopicKey(rawValue: name)?.definition, let leftValue = try? key.parse(left),
-            let rightValue = try? key.parse(right)
-        else { return left == right }
-        guard key.type == .list else { return leftValue == rightValue }
-        return Set(leftValue.list) == Set(rightValue.list)
     }
 }

@@ -4,9 +4,11 @@ import MartletBytes
 import MartletDeclarationFiles
 import MartletDeclarations
 import MartletPlainText
+import MartletRegistryProtocol
+import MartletTextFormats
 import MartletYAML
 
-/// A file of declarations with the passwords to which it refers. All of it is read before the cluster is asked anything.
+/// A file of declarations with the passwords and schemas to which it refers. All of it is read before the cluster is asked anything.
 struct ApplyInput {
     private static let maximumPasswordBytes = 4_096
 
@@ -14,6 +16,8 @@ struct ApplyInput {
     private(set) var declarations = Declarations()
     /// One for each user who shall be present.
     private(set) var passwords: [Name: String] = [:]
+    /// The body of a registration for each subject that shall be present.
+    private(set) var schemas: [String: JSON] = [:]
 
     /// - Parameter path: `-` for standard input.
     /// - Throws: a `ValidationError` that names the line.
@@ -28,6 +32,7 @@ struct ApplyInput {
                 throw YAMLError(line: lastLine, "the last line has no line break, so the file may have been cut off")
             }
             for user in declarations.users { passwords[user.name] = try password(of: user) }
+            for schema in declarations.schemas { schemas[schema.subject] = try requestBody(of: schema) }
         } catch let error as YAMLError {
             throw ValidationError(message(error.reason, line: error.line))
         } catch let error as UnreadableFile {
@@ -65,6 +70,19 @@ struct ApplyInput {
             throw failure("is not text in UTF-8")
         }
         return password
+    }
+
+    private func requestBody(of schema: SchemaDeclaration) throws(YAMLError) -> JSON? {
+        guard let file = schema.file else { return nil }
+        guard let type = file.type ?? SchemaType(ofFile: file.path) else {
+            throw YAMLError(
+                line: schema.line, "the name '\(file.path)' does not show the kind of schema: add the key type")
+        }
+        do {
+            return type.requestBody(text: try readText(resolved(file.path)), references: schema.references)
+        } catch {
+            throw YAMLError(line: schema.line, error.description)
+        }
     }
 
     /// A relative path starts at the folder of the declarations.

@@ -5,6 +5,7 @@ import MartletDeclarations
 import MartletKafkaClientCore
 import MartletKafkaProtocol
 import MartletPlainText
+import MartletSchemaClient
 import MartletTextFormats
 
 /// Prints a plan, has the brokers validate it, and makes its changes one after another.
@@ -12,6 +13,13 @@ import MartletTextFormats
 /// Nothing is stored. A run that is killed while it validates has changed nothing. One that is killed later has printed each
 /// change that it has made, except perhaps the last, and the next run plans the rest.
 final class ApplyRun {
+    enum Mode {
+        case change
+        case dryRun
+        /// A dry run whose exit status tells whether the cluster differs from the file. It needs no `--allow`.
+        case check
+    }
+
     private enum State {
         case validating
         /// The changes before this index are made, and this one is requested.
@@ -29,33 +37,40 @@ final class ApplyRun {
     private let plan: Plan
     private let input: ApplyInput
     private let session: ClusterSession
+    private let sender: ChangeSender
     private let output: OutputOptions
     private var state = State.validating
     /// Whether anything stands against the plan. All reasons are printed before the run ends.
     private var isRefused = false
 
-    init(plan: Plan, input: ApplyInput, session: ClusterSession, output: OutputOptions) {
+    init(plan: Plan, input: ApplyInput, session: ClusterSession, registry: RegistryClient?, output: OutputOptions) {
         self.plan = plan
         self.input = input
         self.session = session
         self.output = output
+        sender = ChangeSender(input: input, session: session, registry: registry)
     }
 
-    func start(allowing allowed: Set<Risk>, isDryRun: Bool) {
+    func start(allowing allowed: Set<Risk>, mode: Mode) {
         // A run whose plan nobody can see changes nothing.
         guard showPlan() else { return end(.failure, summary: nil) }
         for warning in plan.warnings { session.terminal.warn(input.message(warning.reason, line: warning.line)) }
         for obstacle in plan.obstacles { refuse(input.message(obstacle.reason, line: obstacle.line)) }
         let missing = Risk.allCases.filter(plan.risks.subtracting(allowed).contains)
-        if !missing.isEmpty {
+        if !missing.isEmpty, mode != .check {
             refuse("the plan needs \(missing.map { "--allow \($0.rawValue)" }.joined(separator: " "))")
         }
         validate(plan.changes.filter(\.action.canBeValidated)[...]) { [self] in
             if isRefused { return end(.failure, summary: "nothing was changed") }
             if plan.changes.isEmpty { return end(.success, summary: "the cluster has what the file declares") }
-            if isDryRun { return end(.success, summary: "dry run: \(counted(plan.changes.count, "change")) to make") }
-            session.onInterrupt = { [self] in stop(as: .unknown, status: .interrupted) }
-            makeChange(at: 0)
+            let changes = counted(plan.changes.count, "change")
+            switch mode {
+            case .dryRun: end(.success, summary: "dry run: \(changes) to make")
+            case .check: end(.distinctOutcome, summary: "the cluster differs from the file: \(changes) to make")
+            case .change:
+                session.onInterrupt = { [self] in stop(as: .unknown, status: .interrupted) }
+                makeChange(at: 0)
+            }
         }
     }
 
@@ -77,7 +92,7 @@ final class ApplyRun {
 
     private func validate(_ changes: ArraySlice<Change>, completion: @escaping () -> Void) {
         guard let change = changes.first else { return completion() }
-        change.action.send(by: session.admin, passwords: [:], validateOnly: true) { [self] result in
+        sender.send(change.action, validateOnly: true) { [self] result in
             if session.hasFinished { return }
             if case .failure(let error) = result {
                 isRefused = true
@@ -100,7 +115,7 @@ final class ApplyRun {
         guard index < plan.changes.count else { return end(.success, summary: "made \(counted(index, "change"))") }
         state = .changing(index: index)
         let change = plan.changes[index]
-        change.action.send(by: session.admin, passwords: input.passwords, validateOnly: false) { [self] result in
+        sender.send(change.action, validateOnly: false) { [self] result in
             guard case .changing = state else { return }
             switch result {
             case .success:

@@ -27,10 +27,13 @@ final class ClusterStateReader {
     private let passwords: PasswordComparison
     private var state = ClusterState()
 
-    init(input: ApplyInput, session: ClusterSession, settings: ClientSettings) {
+    /// - Parameter subjects: what the schema registry has.
+    init(input: ApplyInput, subjects: [String: ClusterState.Subject], session: ClusterSession, settings: ClientSettings)
+    {
         declarations = input.declarations
         client = session.client
         passwords = PasswordComparison(declared: input.passwords, session: session, security: settings.security)
+        state.subjects = subjects
         let isAnonymous = settings["security.protocol"]?.uppercased() ?? "PLAINTEXT" == "PLAINTEXT"
         state.caller = isAnonymous ? .anonymous : settings.security.passwordUser.map(Principal.user)
     }
@@ -43,7 +46,9 @@ final class ClusterStateReader {
             steps.append { self.readSettings(of: topics, completion: $0) }
         }
         if declarations.topics.contains(where: { $0.replicationFactor != nil }) { steps.append(readMoves) }
-        if declarations.topics.contains(where: { withBrokerDefaults || $0.presence == .absent }) {
+        if declarations.clusterSettings != nil {
+            steps += [readClusterSettings, readBrokerSettings]
+        } else if declarations.topics.contains(where: { withBrokerDefaults || $0.presence == .absent }) {
             steps.append(readBrokerSettings)
         }
         for queue in declarations.queues { steps.append { self.readGroup(named: queue.group, completion: $0) } }
@@ -116,6 +121,16 @@ final class ClusterStateReader {
             }
             completion(.success(()))
         }
+    }
+
+    // MARK: Settings of brokers
+
+    private func readClusterSettings(completion: @escaping AdminCompletion<Void>) {
+        let described = orFail(completion) { [self] (settings: [DescribedSetting]) in
+            state.clusterSettings = ClusterStateReader.values(of: settings.filter { $0.isOwn(of: .brokerDefaults) })
+            completion(.success(()))
+        }
+        client.admin.settings.describe(of: [.brokerDefaults], at: .controller) { described($0[0]) }
     }
 
     /// Unless each broker tells its settings, they all count as unknown.

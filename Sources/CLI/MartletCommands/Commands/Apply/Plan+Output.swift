@@ -3,6 +3,7 @@ import MartletAuthorization
 import MartletBytes
 import MartletDeclarations
 import MartletPlainText
+import MartletRegistryProtocol
 import MartletServerAdmin
 import MartletTextFormats
 
@@ -31,8 +32,14 @@ extension Change.Action {
         case .alterSettings(let topic, let edits): return "change topic \(topic): \(edits.text)"
         case .configureGroup(let group, let edits): return "change group \(group): \(edits.text)"
         case .startGroup(let group, let topic): return "start group \(group) at the first job of topic \(topic)"
-        case .deleteGroup(let group): return "delete group \(group) with its positions"
-        case .deleteGroupSettings(let group, _): return "delete the settings of group \(group)"
+        case .configureCluster(let edits): return "change all brokers: \(edits.text)"
+        case .deleteQueue(let queue):
+            return
+                "delete queue \(queue.topic) with all its jobs, topic \(queue.deadLetterTopic) and group \(queue.group)"
+        case .setCompatibility(let subject, let old, let new):
+            return "change the compatibility of subject \(subject): \(old) -> \(new.rawValue)"
+        case .registerSchema(let subject): return "register a schema in subject \(subject)"
+        case .deleteSubject(let subject): return "delete subject \(subject) with all its versions"
         case .addPartitions(let topic, let old, let new): return "add partitions to topic \(topic): \(old) -> \(new)"
         case .deleteTopic(let topic): return "delete topic \(topic) with all its records"
         case .setPassword(let user, stored: nil): return "create user \(user)"
@@ -57,11 +64,21 @@ extension Change.Action {
         case .addPartitions(let topic, _, _):
             JSON(members: ["action": .string("add-partitions"), "topic": .string(topic)])
         case .deleteTopic(let topic): JSON(members: ["action": .string("delete-topic"), "topic": .string(topic)])
-        case .configureGroup(let group, _), .deleteGroupSettings(let group, _):
+        case .configureGroup(let group, _):
             JSON(members: ["action": .string("alter-group"), "group": .string(group)])
         case .startGroup(let group, let topic):
             JSON(members: ["action": .string("start-group"), "group": .string(group), "topic": .string(topic)])
-        case .deleteGroup(let group): JSON(members: ["action": .string("delete-group"), "group": .string(group)])
+        case .configureCluster: JSON(members: ["action": .string("alter-cluster")])
+        case .deleteQueue(let queue):
+            JSON(members: [
+                "action": .string("delete-queue"), "queue": .string(queue.topic), "group": .string(queue.group),
+            ])
+        case .setCompatibility(let subject, _, _):
+            JSON(members: ["action": .string("set-compatibility"), "subject": .string(subject)])
+        case .registerSchema(let subject):
+            JSON(members: ["action": .string("register-schema"), "subject": .string(subject)])
+        case .deleteSubject(let subject):
+            JSON(members: ["action": .string("delete-subject"), "subject": .string(subject)])
         case .setPassword(let user, _): JSON(members: ["action": .string("set-password"), "user": .string(user.text)])
         case .deleteUser(let user): JSON(members: ["action": .string("delete-user"), "user": .string(user.text)])
         case .addRule(let rule): JSON(members: ["action": .string("add-acl"), "acl": rule.json])

@@ -47,7 +47,13 @@ struct SchemaFileOptions: ParsableArguments {
     enum Language: String, CaseIterable, ExpressibleByArgument {
         case avro, protobuf, json
 
-        var fileExtension: String { self == .avro ? ".avsc" : self == .protobuf ? ".proto" : ".json" }
+        var schemaType: SchemaType {
+            switch self {
+            case .avro: .avro
+            case .protobuf: .protobuf
+            case .json: .json
+            }
+        }
     }
 
     @Option(name: .long(short: "t"), help: "The kind of schema. (default: by the file's ending: .avsc, .proto, .json)")
@@ -62,13 +68,26 @@ struct SchemaFileOptions: ParsableArguments {
     /// - Parameter path: `-` for standard input.
     func read(_ path: String) throws -> JSON {
         let text = try readText(path == "-" ? "/dev/stdin" : path)
-        guard let type = type ?? Language.allCases.first(where: { path.hasSuffix($0.fileExtension) }) else {
+        guard let type = type?.schemaType ?? SchemaType(ofFile: path) else {
             throw SchemaFailure(
                 "the name '\(path)' does not show the kind of schema: add --type avro, protobuf or json")
         }
-        return JSON(members: [
-            "schemaType": .string(type.rawValue.uppercased()), "schema": .string(text),
-            "references": .array(references.map(\.reference.json)),
+        return type.requestBody(text: text, references: references.map(\.reference))
+    }
+}
+
+extension SchemaType {
+    /// The type that the ending of a file's name shows.
+    init?(ofFile path: String) {
+        let endings: [String: SchemaType] = [".avsc": .avro, ".proto": .protobuf, ".json": .json]
+        guard let match = endings.first(where: { path.hasSuffix($0.key) }) else { return nil }
+        self = match.value
+    }
+
+    /// A schema of this type, as the registry's requests have it.
+    func requestBody(text: String, references: [SchemaReference]) -> JSON {
+        JSON(members: [
+            "schemaType": .string(rawValue), "schema": .string(text), "references": .array(references.map(\.json)),
         ])
     }
 }

@@ -1,0 +1,102 @@
+import MartletAdminCore
+import MartletBytes
+import MartletCommandSession
+import MartletDeclarations
+import MartletKafkaClientCore
+import MartletKafkaProtocol
+import MartletRuntime
+import MartletSchemaClient
+import MartletServerAdmin
+
+extension Change.Action {
+    /// Whether it can be sent with `validateOnly`. For the others the planner predicts the response.
+    var canBeValidated: Bool {
+        switch self {
+        case .createTopic, .alterSettings, .addPartitions, .alterQuota, .configureGroup, .configureCluster,
+            .deleteQueue:
+            true
+        case .deleteTopic, .setPassword, .deleteUser, .addRule, .removeRule, .startGroup: false
+        case .setCompatibility, .registerSchema, .deleteSubject: false
+        }
+    }
+
+    /// Whether a part of it may be made although it fails. A user takes one request for each SCRAM mechanism.
+    var takesSeveralRequests: Bool {
+        switch self {
+        case .setPassword, .deleteUser, .deleteQueue: true
+        default: false
+        }
+    }
+}
+
+/// Sends the changes of a plan to the brokers and to the schema registry.
+struct ChangeSender {
+    let input: ApplyInput
+    let session: ClusterSession
+    /// nil if the file declares no schemas.
+    let registry: RegistryClient?
+
+    func send(_ action: Change.Action, validateOnly: Bool, completion: @escaping AdminCompletion<Void>) {
+        precondition(action.canBeValidated || !validateOnly, "a validation must not make a change")
+        let admin = session.admin
+        switch action {
+        case .configureCluster(let edits):
+            admin.settings.alter(
+                of: .brokerDefaults, edits.overrides, validateOnly: validateOnly, completion: completion)
+        case .createTopic(let declared):
+            let topic = NewTopic(
+                name: declared.name, partitionCount: declared.partitionCount,
+                replicationFactor: declared.replicationFactor,
+                configuration: declared.settings.sorted { $0.key < $1.key })
+            admin.topics.create([topic], validateOnly: validateOnly) { completion($0[0].result.map { _ in }) }
+        case .alterSettings(let topic, let edits):
+            admin.settings.alter(of: .topic(topic), edits.overrides, validateOnly: validateOnly, completion: completion)
+        case .addPartitions(let topic, _, let count):
+            admin.topics.createPartitions(of: topic, count: count, validateOnly: validateOnly, completion: completion)
+        case .configureGroup(let group, let edits):
+            admin.settings.alter(of: .group(group), edits.overrides, validateOnly: validateOnly, completion: completion)
+        case .startGroup(let group, let topic):
+            admin.queues.start(group: group, in: topic) { completion($0.map { _ in }) }
+        case .deleteQueue(let queue):
+            let deletion = QueueDeletion(
+                name: queue.topic, group: queue.group, deadLetterTopic: queue.deadLetterTopic, client: session.client)
+            deletion.run(validateOnly: validateOnly, completion: completion)
+        case .setCompatibility(let subject, _, let level):
+            changeRegistry(completion: completion) { try $0.apply(.setCompatibility(level, of: subject)) }
+        case .registerSchema(let subject):
+            guard let schema = input.schemas[subject] else { preconditionFailure("each present subject has a schema") }
+            changeRegistry(completion: completion) { try $0.apply(.register(schema, in: subject)) }
+        case .deleteSubject(let subject):
+            changeRegistry(completion: completion) { _ = try $0.delete(subject, version: nil, permanently: false) }
+        case .alterQuota(let entity, let edits):
+            let limits = edits.map { (key: $0.name, value: $0.new) }
+            admin.quotas.alter(of: entity.ofClient, limits, validateOnly: validateOnly, completion: completion)
+        case .deleteTopic(let topic):
+            admin.topics.delete([topic]) { completion($0[0].result) }
+        case .setPassword(let user, _):
+            guard let password = input.passwords[user] else { preconditionFailure("each present user has a password") }
+            admin.users.setPassword(password, of: user.text, completion: completion)
+        case .deleteUser(let user):
+            admin.users.delete(user.text, completion: completion)
+        case .addRule(let rule):
+            admin.acls.create([rule], completion: completion)
+        case .removeRule(let rule):
+            admin.acls.delete([rule]) { completion($0.map { _ in }) }
+        }
+    }
+
+    /// The registry's client blocks. The completion waits for the event loop, so that Ctrl-C works between two changes.
+    private func changeRegistry(completion: @escaping AdminCompletion<Void>, _ change: (RegistryClient) throws -> Void)
+    {
+        guard let registry else { preconditionFailure("a file with schemas has a registry") }
+        let result = Result { try change(registry) }.mapError { error in
+            let failure = error as? SchemaFailure ?? SchemaFailure("\(error)")
+            return ClientError(.broker(.invalidRequest), failure.singleLine, isInDoubt: failure.isInDoubt)
+        }
+        session.eventLoop.schedule(after: .milliseconds(1)) { completion(result) }
+    }
+}
+
+extension [Edit<String>] {
+    fileprivate var overrides: [SettingOverride] { map { SettingOverride(name: $0.name, value: $0.new) } }
+}
