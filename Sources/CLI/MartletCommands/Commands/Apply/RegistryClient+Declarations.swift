@@ -41,5 +41,10 @@ extension SchemaFailure {
     var singleLine: String { message.split(whereSeparator: \.isWhitespace).joined(separator: " ") }
 
     /// Whether a change may have been made, because the registry has not responded, or with an error of its own.
-    var isInDoubt: Bool { code.map { RegistryError($0, message).status >= 500 } ?? true }
+    var isInDoubt: Bool {
+        switch code {
+        case nil, .storeFailed, .timedOut, .forwardingFailed: true
+        default: false
+        }
+    }
 }

@@ -1,6 +1,7 @@
 import MartletArgumentParsing
 import MartletCommandSession
 import MartletKafkaMessages
+import MartletObjectStorage
 import MartletPlainText
 import MartletRuntime
 import MartletServerAdmin
@@ -14,7 +15,8 @@ struct RemoteStatusCommand: ParsableCommand {
             commandName: "status", abstract: "Show how old the backup is, and how far a restore has come",
             discussion: """
                 The exit status is 1 unless the backup runs, has a complete restore point from the last five intervals, \
-                and shows neither a problem nor lost records. With --wait it is 0 when the restore has ended, even if \
+                and shows neither a problem nor lost records. Warnings about the lifecycle rules of the bucket \
+                do not count. With --wait it is 0 when the restore has ended, even if \
                 the new backup has no point yet.
                 """,
             examples: [
@@ -63,7 +65,9 @@ extension ManageBackupResponse {
     /// Why the backup cannot be relied on; nil if it can.
     fileprivate var failureReason: String? {
         if kind != .running { return "the backup is \(stateName)" }
-        if !problems.isEmpty { return "the backup has a problem" }
+        // A bucket with harmless lifecycle rules has these warnings for good, since the brokers do not read the rules.
+        let warnings = [ObjectStoreWarning.keepsVersions, .expiresObjects].map(\.description)
+        if problems.contains(where: { !warnings.contains($0) }) { return "the backup has a problem" }
         if damage.contains(where: { $0.kind == .lost }) { return "the backup has lost records" }
         return hasRecentPoint ? nil : "the backup has no recent complete restore point"
     }
