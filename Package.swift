@@ -328,8 +328,9 @@ let featuresTargets: [Target] = [
     library(
         "Features/Remote/RemoteStorage",
         [
-            "BugInjection", "Bytes", "Clocks", "Controller", "LogStorage", "MartletCollections", "MartletConfiguration",
-            "Metadata", "ObjectStorage", "Records",
+            "BugInjection", "Bytes", "Clocks", "Controller", "KafkaMessages", "KafkaProtocol", "LogStorage",
+            "MartletCollections", "MartletConfiguration",
+            "Metadata", "ObjectStorage", "PlainText", "Records",
         ], release: .size),
     tests(
         "Features/Remote/RemoteStorage",
@@ -340,10 +341,11 @@ let featuresTargets: [Target] = [
     library(
         "Features/Remote/RemoteService",
         [
-            "Authorization", "BrokerCore", "Bytes", "Controller", "KafkaConnections", "KafkaMessages", "KafkaProtocol",
+            "Authorization", "BrokerCore", "Bytes", "Controller", "Coordination", "GroupCoordinator", "GroupService",
+            "KafkaConnections", "KafkaMessages", "KafkaProtocol",
             "LogStorage", "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata",
             "ObjectStorage", "ObjectStoreGateway", "Partitions", "PlainText", "RemoteStorage", "Replication", "Runtime",
-            "TransactionService",
+            "TransactionCoordinator", "TransactionService",
         ], release: .unoptimized),
     library("Features/Balancer/Balancing", ["BugInjection", "Bytes", "PlainText"], release: .size),
     tests("Features/Balancer/Balancing", ["Bytes"]),

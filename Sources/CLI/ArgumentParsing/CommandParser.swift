@@ -36,10 +36,22 @@ public struct CommandParser {
             parents.append(command.configuration.commandName)
             command = next
         }
+        command = Self.variant(of: command, selectedBy: words) ?? command
         let declaration = CommandDeclaration(of: command, parents: parents)
         if wantsHelp { return .help(declaration) }
         var reader = ParameterReader(command: command.init(), declaration: declaration)
         return try reader.read(words)
+    }
+
+    private static func variant(of command: any ParsableCommand.Type, selectedBy words: ArraySlice<String>)
+        -> (any ParsableCommand.Type)?
+    {
+        let variants = command.configuration.variants
+        for word in words.prefix(while: { $0 != "--" }) {
+            let option = String(word.prefix(while: { $0 != "=" }))
+            if let variant = variants[option] { return variant }
+        }
+        return nil
     }
 
     /// Whether a word is a command or asks for help, and is not an option or missing.

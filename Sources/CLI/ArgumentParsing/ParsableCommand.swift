@@ -43,6 +43,8 @@ public struct CommandConfiguration: Sendable {
     public var subcommands: [any ParsableCommand.Type]
     /// The one of `subcommands` that runs if none is named.
     public var defaultSubcommand: (any ParsableCommand.Type)?
+    /// Other forms of the command, which have parameters of their own, by the option that selects each, such as `--topic`.
+    public var variants: [String: any ParsableCommand.Type]
     /// Related commands, as they are typed: `martlet consume`.
     public var seeAlso: [String]
     /// The text that `--version` prints. If empty, `--version` is an unknown option.
@@ -52,7 +54,7 @@ public struct CommandConfiguration: Sendable {
         commandName: String, aliases: [String] = [], abstract: String, discussion: String = "",
         examples: [Example] = [],
         subcommands: [any ParsableCommand.Type] = [], defaultSubcommand: (any ParsableCommand.Type)? = nil,
-        seeAlso: [String] = [], version: String = ""
+        variants: [String: any ParsableCommand.Type] = [:], seeAlso: [String] = [], version: String = ""
     ) {
         self.commandName = commandName
         self.aliases = aliases
@@ -61,6 +63,7 @@ public struct CommandConfiguration: Sendable {
         self.examples = examples
         self.subcommands = subcommands
         self.defaultSubcommand = defaultSubcommand
+        self.variants = variants
         self.seeAlso = seeAlso
         self.version = version
     }

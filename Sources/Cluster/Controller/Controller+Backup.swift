@@ -56,6 +56,9 @@ extension Controller {
     ///   to abort their transactions and advance their logs, so the backup goes on and the caller has to ask again.
     public func disableBackup(isForced: Bool) -> ControllerResult<ControllerError?> {
         guard image.remote.store != nil else { return ControllerResult(reply: nil) }
+        if let topic = image.restoringTopics.first {
+            return ControllerResult(reply: ControllerError.stillRestoring(topic.name))
+        }
         if let refusal = refusalOfEndingTieredStorage { return ControllerResult(reply: refusal) }
         if !isForced, let topic = image.topics.all.filter(image.isEndingTiering).map(\.name).min() {
             return ControllerResult(reply: ControllerError(.policyViolation, Self.stillTieredMessage(topic: topic)))
@@ -163,7 +166,9 @@ extension Controller {
         guard image.formatLevel.canSkipDamage || !image.isShared else {
             return ControllerResult(reply: ControllerError(.policyViolation, "Skipping damage needs format level 2."))
         }
-        let waiting = image.remote.sortedPointers.filter { $0.pointer.recovery?.skipsDamage == false }
+        let waiting = image.remote.sortedPointers.filter {
+            $0.pointer.recovery?.skipsDamage == false && image.needsDownload($0.partition)
+        }
         let coordinatorsID = image.topics[TopicName.transactionState]?.id
         var changes = waiting.filter {
             $0.partition.topicID != coordinatorsID || $0.pointer.recovery?.abortsTransactions == true
@@ -179,7 +184,8 @@ extension Controller {
         return ControllerResult(records: RemoteRecord.records(of: changes).map { .remote($0) }, reply: nil)
     }
 
-    /// Lets a leader serve that has brought its log in line with the bucket.
+    /// Lets a leader serve that has brought its log in line with the bucket. In a topic that is being restored, it waits for
+    /// the others.
     ///
     /// - Parameter hasRecords: false if the leader has not downloaded them, because the topic's backup was turned off
     ///   or it has skipped damage. The pointer no longer fits the log then, and is removed.
@@ -188,6 +194,10 @@ extension Controller {
     ) -> ControllerResult<Void> {
         var pointer = image.remote[partition]
         guard pointer.recovery != nil, isCurrent(leaderEpoch, of: partition) else { return ControllerResult(reply: ()) }
+        if image.remote.isRestoring(partition.topicID) {
+            pointer.recovery?.finishedInEpoch = leaderEpoch
+            return ControllerResult(records: [.remote(.pointers([PointerChange(partition, to: pointer)]))], reply: ())
+        }
         pointer.recovery = nil
         let change = PointerChange(partition, to: hasRecords ? pointer : RemotePointer())
         return ControllerResult(records: [.remote(.pointers([change]))], reply: ())
@@ -215,4 +225,11 @@ extension Controller {
 
     /// The names of the settings that a cluster stores for all its brokers, and a broker that is alone does not.
     public static let clusterDefaultNames = ClusterDefaults.names
+}
+
+extension ControllerError {
+    /// The refusal of a change after which a part of a topic that is being restored would serve.
+    static func stillRestoring(_ topic: String) -> ControllerError {
+        ControllerError(.policyViolation, "The topic '\(topic)' is being restored. Wait for that, or delete the topic.")
+    }
 }

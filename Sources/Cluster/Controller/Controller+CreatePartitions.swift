@@ -41,6 +41,7 @@ extension Controller {
             throw ControllerError(.unknownTopicOrPartition, nil)
         }
         if let refusal = ControllerError(changingMirrored: topic, in: image) { throw refusal }
+        if image.remote.isRestoring(topic.id) { throw .stillRestoring(topic.name) }
         return try addPartitions(wanted, to: topic, atMost: limit, using: &generator)
     }
 

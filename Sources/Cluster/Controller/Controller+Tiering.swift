@@ -24,6 +24,9 @@ extension Controller {
             )
         }
         let endsBackup = TopicKey.remoteBackupEnable.isOn(in: before) && !TopicKey.remoteBackupEnable.isOn(in: after)
+        if endsBackup || wasTiered != isTiered, let id = image.topics.id(of: topic), image.remote.isRestoring(id) {
+            throw .stillRestoring(topic)
+        }
         if endsBackup, needsBucket(topic) {
             throw ControllerError(.invalidConfig, Self.stillTieredMessage(topic: topic))
         }

@@ -53,6 +53,8 @@ extension ManageBackupResponse: Outcome {}
 extension ManageMirrorsResponse: Outcome {}
 extension ReadReplicaResponse: Outcome {}
 extension ResolveTransactionsResponse: Outcome {}
+extension RestorePositionsResponse: Outcome {}
+extension RestoreTopicResponse: Outcome {}
 extension ShareGroupDescribeResponse.DescribedGroup: Outcome {}
 extension ShareGroupHeartbeatResponse: Outcome {}
 extension StreamsGroupDescribeResponse.DescribedGroup: Outcome {}

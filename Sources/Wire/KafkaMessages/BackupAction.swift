@@ -13,6 +13,16 @@ public enum BackupAction: Int8, Sendable {
     case skipDamage
 }
 
+/// What a `RestoreTopicRequest` asks for.
+public enum TopicRestoreAction: Int8, Sendable {
+    /// Say what a restore would do. Only the controller does that.
+    case plan
+    /// Create the topic. The brokers do the rest by themselves. Only the controller does that.
+    case begin
+    /// Say how far the restore has come on this broker.
+    case describe
+}
+
 /// The values of `ManageBackupResponse.state`.
 public enum BackupStatusKind: Int8, Sendable {
     /// The broker has no `martlet.remote.url`.

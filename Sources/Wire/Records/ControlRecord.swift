@@ -83,6 +83,7 @@ public struct EndTransactionMarker: Equatable, Sendable {
 
 /// The record behind the last one that a mirror has copied from another cluster. The producers in front of it are those of that
 /// cluster, so a log forgets them here. Clients pass over it, as over every control record that they do not know.
+/// The restore of a single topic ends with this marker too.
 public enum MirrorEndMarker {
     /// The control batch with this marker; `timestamp` is in milliseconds since 1970.
     public static func batch(timestamp: Int64) -> Buffer {

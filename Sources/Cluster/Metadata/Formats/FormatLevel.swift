@@ -24,6 +24,7 @@
 /// | | The time of the first request and a digest of its parameters, in the cursors of the HTTP API. |
 /// | | The settings and start offsets of mirrored share groups. |
 /// | | The headers by which a dead letter names the original of its copy, and the last reset of its group. |
+/// | 5 | The restore of one topic: `TopicRestore`, its pin in the bucket, and the request RestorePositions. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -33,8 +34,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     case two = 2
     case three = 3
     case four = 4
+    case five = 5
 
-    public static let newest = FormatLevel.four
+    public static let newest = FormatLevel.five
 
     /// The name and the levels of the feature, for registrations, ApiVersions and UpdateFeatures.
     public static let feature = SupportedFeature(name: "martlet.format.version", minimum: 0, maximum: newest.rawValue)
@@ -95,6 +97,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether every broker knows the setting `martlet.share.mirror`, and the start offsets in ManageMirrors.
     public var hasMirroredShareGroups: Bool { self >= .four }
+
+    /// Whether every broker knows `TopicRestore`, and keeps the objects that the pin of one refers to.
+    public var hasTopicRestores: Bool { self >= .five }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

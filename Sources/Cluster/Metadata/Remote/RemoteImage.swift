@@ -51,6 +51,8 @@ public struct RemoteImage: Sendable, Equatable {
     public private(set) var recovering: PersistentMap<TopicIDPartition, Int64> = [:]
     /// Lower producer ids were given out before the cluster was restored. They take part in no new transaction.
     public private(set) var firstProducerID: Int64 = 0
+    /// By the ids of the restored topics.
+    public private(set) var restores: [UUID: TopicRestore] = [:]
     private var pointers: PersistentMap<TopicIDPartition, RemotePointer> = [:]
 
     /// nil unless the backup is running.
@@ -80,10 +82,13 @@ public struct RemoteImage: Sendable, Equatable {
             }
         case .firstProducerID(let id):
             firstProducerID = id
+        case .topicRestore(let topicID, let restore):
+            if topics[topicID] != nil { restores[topicID] = restore }
         }
     }
 
-    mutating func removePointers(of topic: TopicImage) {
+    mutating func remove(_ topic: TopicImage) {
+        restores[topic.id] = nil
         guard !pointers.isEmpty else { return }
         for partition in topic.partitionKeys { set(RemotePointer(), of: partition) }
     }
@@ -105,6 +110,7 @@ public struct RemoteImage: Sendable, Equatable {
         var records: [RemoteRecord] = []
         if state != .notStarted { records.append(.state(state)) }
         if firstProducerID > 0 { records.append(.firstProducerID(firstProducerID)) }
+        records += restores.sorted { $0.key < $1.key }.map { RemoteRecord.topicRestore($0.key, $0.value) }
         return records + RemoteRecord.records(of: sortedPointers)
     }
 }

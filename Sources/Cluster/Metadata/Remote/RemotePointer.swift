@@ -94,6 +94,8 @@ public struct PendingRecovery: Sendable, Equatable {
     /// Whether an operator has accepted the loss of the records that are damaged in the bucket. A broker that does not know
     /// this flag ignores it, and does not serve the partition.
     public var skipsDamage = false
+    /// In a topic that is being restored, the epoch of the leader that has done all this, and waits for the other partitions.
+    public var finishedInEpoch: LeaderEpoch?
 
     public init(abortsTransactions: Bool, minimumEndOffset: Int64 = 0) {
         self.abortsTransactions = abortsTransactions

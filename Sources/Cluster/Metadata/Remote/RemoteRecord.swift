@@ -7,6 +7,8 @@ public enum RemoteRecord: Sendable, Equatable {
     case pointers([PointerChange])
     /// See `RemoteImage.firstProducerID`.
     case firstProducerID(Int64)
+    /// Begins or advances the restore of the topic with this id.
+    case topicRestore(UUID, TopicRestore)
 
     /// Divides changes among records of a bounded size.
     public static func records(of changes: [PointerChange]) -> [RemoteRecord] {
@@ -32,7 +34,7 @@ public struct PointerChange: Sendable, Equatable {
 extension RemoteRecord {
     /// The first byte of the stored record.
     private enum Kind: UInt8 {
-        case notStarted, disabled, running, pointers, firstProducerID
+        case notStarted, disabled, running, pointers, firstProducerID, topicRestore
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -55,6 +57,10 @@ extension RemoteRecord {
         case .firstProducerID(let id):
             writer.write(Kind.firstProducerID.rawValue)
             writer.write(id)
+        case .topicRestore(let topicID, let restore):
+            writer.write(Kind.topicRestore.rawValue)
+            writer.write(topicID)
+            restore.encode(into: &writer)
         }
     }
 
@@ -72,6 +78,7 @@ extension RemoteRecord {
             }
             self = .pointers(changes)
         case .firstProducerID: self = .firstProducerID(try cursor.int64())
+        case .topicRestore: self = .topicRestore(try cursor.uuid(), try TopicRestore(from: &cursor))
         case nil: throw .unsupportedVersion
         }
     }
@@ -116,6 +123,7 @@ extension PointerChange {
         static let hasRecovery = Flags(rawValue: 8)
         static let isTiered = Flags(rawValue: 16)
         static let skipsDamage = Flags(rawValue: 32)
+        static let hasFinishedEpoch = Flags(rawValue: 64)
     }
 
     fileprivate func encode(after previous: PointerChange?, into writer: inout ByteWriter) {
@@ -127,6 +135,7 @@ extension PointerChange {
         }
         if pointer.recovery != nil { flags.insert(.hasRecovery) }
         if pointer.recovery?.skipsDamage == true { flags.insert(.skipsDamage) }
+        if pointer.recovery?.finishedInEpoch != nil { flags.insert(.hasFinishedEpoch) }
         if pointer.isTiered { flags.insert(.isTiered) }
 
         writer.write(flags.rawValue)
@@ -142,6 +151,7 @@ extension PointerChange {
         if let recovery = pointer.recovery {
             writer.write(recovery.abortsTransactions)
             writer.writeVarlong(recovery.minimumEndOffset)
+            if let epoch = recovery.finishedInEpoch { writer.writeVarint(epoch.rawValue) }
         }
         if pointer.isTiered { writer.writeVarlong(pointer.maxTimestamp) }
     }
@@ -165,6 +175,9 @@ extension PointerChange {
             pointer.recovery = PendingRecovery(
                 abortsTransactions: try cursor.bool(), minimumEndOffset: try cursor.naturalNumber())
             pointer.recovery?.skipsDamage = flags.contains(.skipsDamage)
+            if flags.contains(.hasFinishedEpoch) {
+                pointer.recovery?.finishedInEpoch = LeaderEpoch(try cursor.varint())
+            }
         }
         pointer.isTiered = flags.contains(.isTiered)
         if pointer.isTiered { pointer.maxTimestamp = try cursor.varlong() }

@@ -128,6 +128,9 @@ public struct GroupMachine: CoordinatorMachine {
         case .fetchOffsets(let request, let requiresStable):
             effects.reply(token, .fetchOffsets(offsets.fetch(request, requiresStable: requiresStable)))
         case .deleteOffsets(let request): offsets.deleteOffsets(request, token: token, effects: &effects)
+        case .restorePositions(let request):
+            let error = PositionRestorer(store: store, request: request).restore(effects: &effects)
+            effects.reply(token, .restorePositions(error))
         case .describeGroup(let group, let client):
             effects.reply(token, .describeGroup(admin.describe(groupID: Name(group), client: client)))
         case .describeConsumerGroup(let group):

@@ -52,6 +52,8 @@ public enum GroupOperation: Sendable {
     /// With `requiresStable`, a partition for which a transaction has an offset gets UNSTABLE_OFFSET_COMMIT (KIP-447).
     case fetchOffsets(OffsetFetchRequest.OffsetFetchRequestGroup, requiresStable: Bool)
     case deleteOffsets(OffsetDeleteRequest)
+    /// Gives a group its positions in a topic that is being restored, even if it has members.
+    case restorePositions(RestorePositionsRequest)
 
     /// One group, as DescribeGroups shows it.
     case describeGroup(String, GroupClient)
@@ -89,6 +91,7 @@ public enum GroupReply: Sendable {
     case endTransaction
     case fetchOffsets(OffsetFetchResponse.OffsetFetchResponseGroup)
     case deleteOffsets(OffsetDeleteResponse)
+    case restorePositions(ErrorCode)
     case describeGroup(DescribeGroupsResponse.DescribedGroup)
     case describeConsumerGroup(ConsumerGroupDescribeResponse.DescribedGroup)
     case describeShareGroup(ShareGroupDescribeResponse.DescribedGroup)

@@ -77,7 +77,7 @@ extension GroupOperation {
             }
         // Offsets may belong to a group with an empty name, which can be described and deleted, too.
         case .commitOffsets, .fetchOffsets, .describeGroup, .deleteGroup: nil
-        case .commitPendingOffsets, .endTransaction, .shareState: nil
+        case .commitPendingOffsets, .endTransaction, .shareState, .restorePositions: nil
         case .listGroups, .explainGroup, .sampleLag, .refused, .metadataChanged, .rulesChanged, .assigned: nil
         }
     }

@@ -36,6 +36,7 @@ extension MetadataRecord {
                 ? "end the demotion of broker \(record.brokerId)" : "demote broker \(record.brokerId)"
         case .remote(.state(.disabled)): "disable the backup"
         case .remote(.state(.notStarted)): "enable the backup"
+        case .remote(.topicRestore(_, let restore)): "restore topic \(restore.sourceName) from point \(restore.point)"
         // Brokers write these by themselves.
         case .brokerRegistration, .brokerFencing, .leaderEpochRise, .producerIds, .remote: nil
         }

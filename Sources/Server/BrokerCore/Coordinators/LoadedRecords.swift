@@ -7,20 +7,22 @@ import MartletPartitions
 import MartletRecords
 
 /// The records of a coordinator in one part of its log. Read and decoded on the blocking pool.
-struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
+package struct LoadedRecords<Record: CoordinatorRecord>: Sendable {
     /// How many bytes of the log are read at a time.
     static var windowBytes: Int { Threshold.coordinatorLoad.isSmall ? 2_048 : 4 << 20 }
     private static var maximumDecompressedBytes: Int { 64 << 20 }
 
-    struct Batch: Sendable {
-        var records: [Record] = []
+    package struct Batch: Sendable {
+        package var records: [Record] = []
         /// The batch's role in a transaction; nil outside of one.
-        let transaction: TransactionPart?
+        package let transaction: TransactionPart?
     }
 
-    private(set) var batches: [Batch] = []
+    package private(set) var batches: [Batch] = []
     /// Describes what could not be read; nil if everything could. Records behind it were read if that was possible.
-    private(set) var problem: String?
+    package private(set) var problem: String?
+
+    package init(batches bytes: [UInt8]) { bytes.withUnsafeBytes { decode($0) } }
 
     init(_ read: LogRead) {
         do throws(FileError) {

@@ -143,6 +143,9 @@ final class MetadataHandler {
     }
 
     private func describe(_ entry: TopicEntry) -> Row {
+        guard !context.image.remote.awaitsPositions(entry.id) else {
+            return Row(errorCode: .leaderNotAvailable, name: entry.name, topicId: entry.id)
+        }
         let states = context.image.topics[entry.id]?.partitions ?? []
         let partitions = states.enumerated().map { index, state in describe(state, index: index) }
         var row = Row(name: entry.name, topicId: entry.id, isInternal: entry.isInternal, partitions: partitions)

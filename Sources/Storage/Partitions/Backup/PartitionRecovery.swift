@@ -161,6 +161,11 @@ public struct PartitionRecovery {
             filler.add(marker: MirrorEndMarker.batch(timestamp: timestamp))
         }
         filler.advance(to: minimumEnd)
+        // A restored topic is a new one to its producers. One that is still running may number its batches from 0 again,
+        // and these must not count as duplicates of the restored ones.
+        if resources.image.remote.isRestoring(hosted.topicID), log.producerCount > 0 {
+            filler.add(marker: MirrorEndMarker.batch(timestamp: timestamp))
+        }
         return filler.bytes
     }
 

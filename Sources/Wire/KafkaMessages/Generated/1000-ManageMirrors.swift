@@ -192,6 +192,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
         public var groups: Int32 = 0
         public var schemas: Int32 = 0
         public var topics: [MirroredTopicStatus] = []
+        public var skippedGroups: [SkippedGroup] = []
 
         public init() {}
 
@@ -204,6 +205,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
             groups: Int32 = 0,
             schemas: Int32 = 0,
             topics: [MirroredTopicStatus] = [],
+            skippedGroups: [SkippedGroup] = [],
         ) {
             self.name = name
             self.settings = settings
@@ -213,6 +215,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
             self.groups = groups
             self.schemas = schemas
             self.topics = topics
+            self.skippedGroups = skippedGroups
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -224,7 +227,13 @@ public struct ManageMirrorsResponse: KafkaResponse {
             groups = try cursor.int32()
             schemas = try cursor.int32()
             topics = try cursor.array(compact: true, version: version)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: skippedGroups = try field.array(compact: true, version: version)
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -236,7 +245,13 @@ public struct ManageMirrorsResponse: KafkaResponse {
             writer.write(groups)
             writer.write(schemas)
             try writer.writeArray(topics, compact: true, version: version)
-            writer.writeUnsignedVarint(0)
+            let hasSkippedGroups = !skippedGroups.isEmpty
+            writer.writeTagCount(hasSkippedGroups)
+            if hasSkippedGroups {
+                let start = writer.beginTaggedField(0)
+                try writer.writeArray(skippedGroups, compact: true, version: version)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { 22 }
@@ -450,5 +465,39 @@ public struct ManageMirrorsResponse: KafkaResponse {
         }
 
         public static func minimumSize(version: Int16) -> Int { 19 }
+    }
+
+    public struct SkippedGroup: KafkaStructure {
+        public var group: String = ""
+        public var topics: [String] = []
+        public var reason: String = ""
+
+        public init() {}
+
+        public init(
+            group: String = "",
+            topics: [String] = [],
+            reason: String = "",
+        ) {
+            self.group = group
+            self.topics = topics
+            self.reason = reason
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            group = try cursor.string(compact: true)
+            topics = try cursor.array(compact: true)
+            reason = try cursor.string(compact: true)
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(group, compact: true)
+            try writer.writeArray(topics, compact: true)
+            try writer.write(reason, compact: true)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 4 }
     }
 }

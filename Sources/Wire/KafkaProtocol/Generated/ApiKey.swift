@@ -112,6 +112,8 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case resolveTransactions = 1015
     case jointFreeze = 1016
     case alterDemotion = 1017
+    case restoreTopic = 1018
+    case restorePositions = 1019
 }
 
 extension ApiVersionTable {
@@ -225,5 +227,7 @@ extension ApiVersionTable {
         Row(.resolveTransactions, "ResolveTransactions", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.jointFreeze, "JointFreeze", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.alterDemotion, "AlterDemotion", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.restoreTopic, "RestoreTopic", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.restorePositions, "RestorePositions", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

@@ -92,6 +92,8 @@ struct OffsetManager {
         }
         // The name may belong to a new topic by now, for which an offset of the requested one means nothing.
         value.topicId = topic.topicId.isZero ? store.image.topics.id(of: topic.name) ?? .zero : topic.topicId
+        // Only a consumer of the deleted topic can have an offset at this time.
+        guard !store.image.remote.awaitsPositions(value.topicId) else { return .unknownTopicOrPartition }
         store.write(.offset(key, value), effects: &effects)
         return .none
     }
@@ -146,9 +148,9 @@ struct OffsetManager {
             var result = OffsetFetchResponse.OffsetFetchResponsePartitions()
             result.partitionIndex = partition
             result.committedOffset = -1
-            if requiresStable,
-                store.offsets.pending.contains(.init(group: group, topic: Name(topic), partition: partition))
-            {
+            let key = PendingOffsets.Key(group: group, topic: Name(topic), partition: partition)
+            let awaitsTransaction = requiresStable && store.offsets.pending.contains(key)
+            if awaitsTransaction || store.image.remote.awaitsPositions(current) {
                 result.errorCode = .unstableOffsetCommit
                 return result
             }

@@ -91,6 +91,14 @@ struct ShareStateManager {
         }
     }
 
+    /// Stores a state from the backup, unless the partition has one.
+    func restore(_ value: SharePartitionValue, of partition: TopicIDPartition, effects: inout Effects<GroupMachine>) {
+        guard states[partition] == nil else { return }
+        createGroupIfMissing(&effects)
+        deletePredecessors(of: partition.topicID, effects: &effects)
+        set(partition, to: value, effects: &effects)
+    }
+
     private func createGroupIfMissing(_ effects: inout Effects<GroupMachine>) {
         guard !group.isEmpty, store.groups[group] == nil else { return }
         store.write(.kind(group, ModernGroup(.share).kindValue), effects: &effects)

@@ -72,7 +72,7 @@ enum GroupText {
         case .deleteOffsets(let response): described(response.errorCode, response)
         case .describeGroup(let row): described(row.errorCode, row)
         case .listGroups(let rows): described(.none, rows)
-        case .deleteGroup(let error): TranscriptReply(error)
+        case .deleteGroup(let error), .restorePositions(let error): TranscriptReply(error)
         case .explainGroup(let explanation): described(explanation)
         case .sampleLag: TranscriptReply(.none)
         case .consumerGroupHeartbeat(let response): described(response.errorCode, response)
