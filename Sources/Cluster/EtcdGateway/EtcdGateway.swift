@@ -1,7 +1,7 @@
 public import MartletEtcdStore
 public import MartletHTTPClient
 public import MartletRuntime
-import MartletTextFormats
+package import MartletTextFormats
 
 /// Talks to etcd over its HTTP gateway. A request that gets no response makes the next one go to another endpoint.
 public final class EtcdGateway: EtcdClient {
@@ -71,6 +71,22 @@ public final class EtcdGateway: EtcdClient {
         return watch
     }
 
+    /// Posts a JSON object to a path of the gateway, such as `/v3/cluster/member/add`, with the settings' TLS and login.
+    ///
+    /// - Parameter clientURL: the member to ask, as in `https://host:2379`; nil for the current endpoint. If that endpoint
+    ///   does not respond, the call fails, and the next call goes to the next endpoint.
+    package func post(
+        _ body: JSON, to path: String, at clientURL: String? = nil,
+        completion: @escaping (Result<JSON, EtcdError>) -> Void
+    ) {
+        send(GatewayRequest(path: path, body: body, clientURL: clientURL), { $0 }, completion)
+    }
+
+    /// The members that the current endpoint knows. It responds also while etcd has no majority.
+    package func listMembers(completion: @escaping (Result<[EtcdMember], EtcdError>) -> Void) {
+        send(.members, { EtcdMember.list(in: $0) }, completion)
+    }
+
     private func send<Response>(
         _ request: GatewayRequest, _ read: @escaping (JSON) throws(GatewayError) -> Response,
         _ completion: @escaping (Result<Response, EtcdError>) -> Void
@@ -108,7 +124,7 @@ public final class EtcdGateway: EtcdClient {
                 }
                 completion(.success(try read(try GatewayResponse.json(httpResponse))))
             } catch {
-                if error.isOfEndpoint {
+                if error.isOfEndpoint, request.clientURL == nil {
                     leave(usedEndpoint)
                     forget(usedToken)
                 }
@@ -119,9 +135,8 @@ public final class EtcdGateway: EtcdClient {
 
     private func request(_ request: GatewayRequest, timeout: Interval?) -> HTTPClientRequest {
         let scheme = settings.address.usesTLS ? "https" : "http"
-        var sent = HTTPClientRequest(
-            url: "\(scheme)://\(settings.address.endpoints[endpoint])\(request.path)", body: request.body,
-            timeout: timeout)
+        let origin = request.clientURL ?? "\(scheme)://\(settings.address.endpoints[endpoint])"
+        var sent = HTTPClientRequest(url: origin + request.path, body: request.body, timeout: timeout)
         sent.tls = settings.tls
         if let connectTimeout = settings.connectTimeout { sent.connectTimeout = connectTimeout }
         // etcd 3.4 does not know the word "Bearer".

@@ -7,6 +7,14 @@ import MartletTextFormats
 struct GatewayRequest {
     var path: String
     var body: [UInt8]
+    /// The member that is asked; nil for the current endpoint.
+    var clientURL: String?
+
+    init(path: String, body: JSON, clientURL: String?) {
+        self.path = path
+        self.body = body.serialized
+        self.clientURL = clientURL
+    }
 
     private init(_ path: String, _ body: String) {
         self.path = path
@@ -43,6 +51,7 @@ struct GatewayRequest {
     }
 
     static let status = GatewayRequest("/v3/maintenance/status", "{}")
+    static let members = GatewayRequest("/v3/cluster/member/list", "{}")
 
     static func authentication(_ user: EtcdUser) -> GatewayRequest {
         var body = Array(#"{"name":"#.utf8)
