@@ -166,6 +166,8 @@ let clusterTargets: [Target] = [
         ]),
     library("Cluster/BrokerHealth", ["BugInjection", "Bytes", "Clocks", "Metadata"], release: .size),
     tests("Cluster/BrokerHealth", ["Bytes", "Clocks", "Metadata"]),
+    library("Cluster/RestartSafety", ["KafkaMessages", "PlainText"], release: .size),
+    tests("Cluster/RestartSafety", ["KafkaMessages"]),
     library(
         "Cluster/EmbeddedStore", ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "Metadata"],
         release: .size),
@@ -185,7 +187,7 @@ let clusterTargets: [Target] = [
             "EtcdGateway",
             "EtcdStore", "Files", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogStorage",
             "MartletCollections", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "Partitions",
-            "Quotas", "Replication", "Runtime", "SASL", "TLS",
+            "Quotas", "Replication", "RestartSafety", "Runtime", "SASL", "TLS", "TextFormats",
         ], release: .size),
 ]
 
@@ -446,7 +448,7 @@ let clientTargets: [Target] = [
         [
             "AdminCore", "Authorization", "Balancing", "Bytes", "ClientTelemetry", "Cryptography", "KafkaClientCore",
             "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletConfiguration", "Metadata", "Mirroring",
-            "PlainText", "Runtime", "SASL", "Scrubbing", "TextFormats",
+            "PlainText", "RestartSafety", "Runtime", "SASL", "Scrubbing", "TextFormats",
         ], release: .size),
     library(
         "Client/Declarations",

@@ -20,7 +20,7 @@ enum EtcdResponses {
 
     private static func runResponse(_ result: HTTPClientResponse) {
         guard let json = try? GatewayResponse.json(result) else { return }
-        _ = (try? GatewayResponse.usage(json), try? GatewayResponse.lease(json))
+        _ = (try? GatewayResponse.status(json), try? GatewayResponse.lease(json))
         guard let response = try? GatewayResponse.response(json) else { return }
         for values in response.reads { read(values) }
         _ = try? LogView(response)

@@ -203,6 +203,8 @@ package final class ClusterSession {
                 allows it by 'martlet acl grant'. The broker's audit, or else its log, names the missing \
                 permission.
                 """
+        case .broker(.kafkaStorageError) where "\(error)".contains("etcd"):
+            return "Stop no broker while etcd cannot be used. '\(hint("martlet doctor"))' says what is wrong with it."
         case .broker(.kafkaStorageError):
             return "The broker's log has the reason; 'martlet doctor' on the broker's machine can find it, too."
         case .broker(.unknownTopicOrPartition):

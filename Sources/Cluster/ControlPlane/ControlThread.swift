@@ -189,6 +189,7 @@ package final class ControlThread {
             if let cluster { return cluster.recover(isDryRun: isDryRun, reply: reply) }
             reply(
                 ControllerError(.invalidRequest, "there is nothing to recover: this broker is alone, and uses no etcd"))
+        case .survey(let reply): reply(MembershipSurvey())
         case .applied(let update): publisher.applied(update)
         case .metrics(let reply): collectMetrics(reply)
         }

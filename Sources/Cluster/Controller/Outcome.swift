@@ -28,6 +28,7 @@ extension AlterPartitionReassignmentsResponse: Outcome {}
 extension AlterShareGroupOffsetsResponse: Outcome {}
 extension AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult: Outcome {}
 extension BackupRoundResponse: Outcome {}
+extension CheckClusterResponse: Outcome {}
 extension ConsumerGroupDescribeResponse.DescribedGroup: Outcome {}
 extension ConsumerGroupHeartbeatResponse: Outcome {}
 extension CompareReplicasResponse: Outcome {}

@@ -17,6 +17,10 @@ public final class EtcdGateway: EtcdClient {
         public init(address: EtcdAddress) { self.address = address }
     }
 
+    private static let defaultQuota: Int64 = 2 << 30
+    /// A member's metrics have 150 kB, and its quota changes only with a restart.
+    private static let quotaLifetime = Interval.seconds(60)
+
     private let client: HTTPClient
     private let settings: Settings
     /// The index of the endpoint that is asked.
@@ -25,10 +29,17 @@ public final class EtcdGateway: EtcdClient {
     private var token: String?
     /// Requests that wait for a token. If there are any, one has been requested.
     private var waitingForToken: [(GatewayError?) -> Void] = []
+    /// The quotas that were read from the members' metrics, by client URL.
+    private var quotas: [String: (bytes: Int64?, readAt: MonotonicTime)] = [:]
+
+    /// The configured endpoints, as in `https://host:2379`.
+    package let endpointURLs: [String]
 
     public init(_ client: HTTPClient, settings: Settings) {
         self.client = client
         self.settings = settings
+        let scheme = settings.address.usesTLS ? "https" : "http"
+        endpointURLs = settings.address.endpoints.map { "\(scheme)://\($0)" }
         // When an endpoint fails, the lease leaves no time for a slow first lookup of the next one.
         for endpoint in settings.address.endpoints { HostResolver.shared.prefetch(endpoint.host) }
     }
@@ -40,7 +51,14 @@ public final class EtcdGateway: EtcdClient {
     }
 
     public func readUsage(completion: @escaping (Result<EtcdUsage, EtcdError>) -> Void) {
-        send(.status, GatewayResponse.usage, completion)
+        readStatus(at: nil) { result in
+            completion(
+                result.map { status in
+                    EtcdUsage(
+                        size: status.size, quota: status.quota ?? EtcdGateway.defaultQuota,
+                        isFull: status.alarms.contains("NOSPACE"))
+                })
+        }
     }
 
     public func makeLease(seconds: Int, completion: @escaping (Result<Int64, EtcdError>) -> Void) {
@@ -85,6 +103,34 @@ public final class EtcdGateway: EtcdClient {
     /// The members that the current endpoint knows. It responds also while etcd has no majority.
     package func listMembers(completion: @escaping (Result<[EtcdMember], EtcdError>) -> Void) {
         send(.members, { EtcdMember.list(in: $0) }, completion)
+    }
+
+    /// - Parameter clientURL: the member to ask; nil for the current endpoint.
+    package func readStatus(at clientURL: String?, completion: @escaping (Result<EtcdStatus, EtcdError>) -> Void) {
+        send(.status(at: clientURL), GatewayResponse.status) { [self] result in
+            guard case .success(var status) = result, status.quota == nil else { return completion(result) }
+            readQuota(at: clientURL ?? endpointURLs[endpoint]) { quota in
+                status.quota = quota
+                completion(.success(status))
+            }
+        }
+    }
+
+    /// Before version 3.6, a member has its quota only in its metrics.
+    private func readQuota(at clientURL: String, completion: @escaping (Int64?) -> Void) {
+        let known = quotas[clientURL]
+        if let known, MonotonicTime.current() - known.readAt < EtcdGateway.quotaLifetime {
+            return completion(known.bytes)
+        }
+        var request = HTTPClientRequest(url: clientURL + "/metrics", timeout: settings.timeout)
+        request.tls = settings.tls
+        client.send(request) { [self] result in
+            guard case .success(let response) = result else { return completion(known?.bytes) }
+            let lines = response.body.split(separator: UInt8(ascii: "\n"))
+            let quota = lines.compactMap { GatewayResponse.quota(inMetric: $0) }.first
+            quotas[clientURL] = (bytes: quota, readAt: MonotonicTime.current())
+            completion(quota)
+        }
     }
 
     private func send<Response>(
@@ -134,8 +180,7 @@ public final class EtcdGateway: EtcdClient {
     }
 
     private func request(_ request: GatewayRequest, timeout: Interval?) -> HTTPClientRequest {
-        let scheme = settings.address.usesTLS ? "https" : "http"
-        let origin = request.clientURL ?? "\(scheme)://\(settings.address.endpoints[endpoint])"
+        let origin = request.clientURL ?? endpointURLs[endpoint]
         var sent = HTTPClientRequest(url: origin + request.path, body: request.body, timeout: timeout)
         sent.tls = settings.tls
         if let connectTimeout = settings.connectTimeout { sent.connectTimeout = connectTimeout }

@@ -50,7 +50,10 @@ struct GatewayRequest {
         GatewayRequest("/v3/lease/grant", #"{"TTL":"\#(seconds)"}"#)
     }
 
-    static let status = GatewayRequest("/v3/maintenance/status", "{}")
+    static func status(at clientURL: String?) -> GatewayRequest {
+        GatewayRequest(path: "/v3/maintenance/status", body: .object([]), clientURL: clientURL)
+    }
+
     static let members = GatewayRequest("/v3/cluster/member/list", "{}")
 
     static func authentication(_ user: EtcdUser) -> GatewayRequest {

@@ -54,12 +54,21 @@ enum GatewayResponse {
         return EtcdResponse(revision: revision, conditionsHeld: json["succeeded"] == .bool(true), reads: reads)
     }
 
-    /// etcd 3.4 does not report its quota; it is 2 GiB unless it is set.
-    static func usage(_ json: JSON) throws(GatewayError) -> EtcdUsage {
+    static func status(_ json: JSON) throws(GatewayError) -> EtcdStatus {
         guard let size = json["dbSize"]?.integer else { throw unreadable("it has no size") }
-        let alarms = (json["errors"]?.elements ?? []).compactMap(\.stringValue).flatMap { $0.split(separator: " ") }
-        return EtcdUsage(
-            size: size, quota: json["dbSizeQuota"]?.integer ?? 2 << 30, isFull: alarms.contains("alarm:NOSPACE"))
+        let words = (json["errors"]?.elements ?? []).compactMap(\.stringValue).flatMap { $0.split(separator: " ") }
+        let alarms = words.filter { $0.hasPrefix("alarm:") }.map { String($0.dropFirst("alarm:".count)) }
+        let memberID = json["header"]?["member_id"]?.stringValue
+        return EtcdStatus(
+            memberID: memberID.flatMap { UInt64($0) }, size: size, quota: json["dbSizeQuota"]?.integer,
+            alarms: Set(alarms).sorted())
+    }
+
+    /// Reads a line of the metrics such as `etcd_server_quota_backend_bytes 2.147483648e+09`. Returns nil for other lines.
+    static func quota(inMetric line: ArraySlice<UInt8>) -> Int64? {
+        let name = "etcd_server_quota_backend_bytes ".utf8
+        guard line.starts(with: name) else { return nil }
+        return Double(String(decoding: line.dropFirst(name.count), as: UTF8.self)).flatMap { Int64(exactly: $0) }
     }
 
     static func lease(_ json: JSON) throws(GatewayError) -> Int64 {

@@ -56,10 +56,12 @@ public enum EtcdProblem: String, Sendable, CaseIterable {
     case full = "etcd:full"
     /// The broker does not follow the metadata any more.
     case notFollowed = "etcd:not_followed"
-    /// etcd does not accept the user or the password. This and the next two cases are reported beside `unavailable`.
+    /// etcd does not accept the user or the password. This and the next three cases are reported beside `unavailable`.
     case loginRefused = "etcd:login_refused"
     case permissionDenied = "etcd:permission_denied"
     case tlsRefused = "etcd:tls_refused"
+    /// The broker has a user, and etcd has none. That is the case after etcd has lost its data.
+    case loginsDisabled = "etcd:logins_disabled"
 }
 
 /// What a broker of Martlet says of its own health. Kafka's brokers say nothing.
@@ -67,11 +69,14 @@ package struct DescribedHealth {
     package let etcdProblems: [EtcdProblem]
     /// The times of its shards and disks, and the symptoms that it sees in other brokers.
     package let report: DescribeQuorumResponse.BrokerHealth?
+    /// Its certificates and its overruled settings.
+    package let setup: DescribeQuorumResponse.BrokerSetup?
 
     fileprivate init(_ response: DescribeQuorumResponse) {
         let words = (response.errorMessage ?? "").split(separator: " ")
         etcdProblems = words.compactMap { EtcdProblem(rawValue: String($0)) }
         report = response.health
+        setup = response.setup
     }
 }
 
@@ -83,6 +88,7 @@ public struct ClusterAdmin {
     package func health(of broker: Int32, completion: @escaping AdminCompletion<DescribedHealth>) {
         var request = DescribeQuorumRequest.ofMetadata
         request.asksForHealth = true
+        request.asksForSetup = true
         client.send(request, to: .node(broker), completion: { completion($0.map(DescribedHealth.init)) })
     }
 

@@ -54,15 +54,6 @@ extension ClusterLayout {
     func partitionCount(of broker: Int32) -> Int {
         partitions.values.count { $0.replicas.contains(broker) || $0.leaving.contains(broker) }
     }
-
-    /// A sentence for each broker that is dead or has replicas that are not in sync.
-    package var shortcomings: [String] {
-        let dead = Set(brokers.filter(\.isFenced).map(\.id))
-        return dead.union(loads.filter { $0.value.behind > 0 }.keys).sorted().map { id in
-            if dead.contains(id) { return "broker \(id) is dead" }
-            return brokers.first { $0.id == id }?.demotionNotice ?? "broker \(id) has replicas that are not in sync"
-        }
-    }
 }
 
 /// What one broker has.

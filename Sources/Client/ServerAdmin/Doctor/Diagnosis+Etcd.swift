@@ -25,7 +25,7 @@ extension Diagnosis {
                     sudo systemctl start etcd on its machines, more than half of which must run; check it from a broker's \
                     machine: etcdctl --endpoints HOST:2379 endpoint health
                     """)
-        case .loginRefused:
+        case .loginRefused, .loginsDisabled:
             find(
                 .error, "etcd.login", "etcd refuses the login of \(brokers)", why: standstill,
                 fix: """

@@ -124,6 +124,7 @@ final class ClusterNotices {
 extension EtcdError {
     fileprivate var refusal: BrokerStatus.Trouble? {
         switch self {
+        case .loginRefused(let reason) where reason.contains("authentication is not enabled"): .metadataLoginsDisabled
         case .loginRefused: .metadataLoginRefused
         case .permissionDenied: .metadataPermissionDenied
         case .tlsRefused: .metadataTLSRefused

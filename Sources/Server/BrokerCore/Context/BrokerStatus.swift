@@ -32,7 +32,7 @@ package final class BrokerStatus: Sendable {
     package enum Trouble: Int, Sendable, CaseIterable {
         case metadataUnavailable, metadataNearlyFull, metadataFull, metadataStopped
         /// Causes of `metadataUnavailable`, which is present with each of them.
-        case metadataLoginRefused, metadataPermissionDenied, metadataTLSRefused
+        case metadataLoginRefused, metadataPermissionDenied, metadataTLSRefused, metadataLoginsDisabled
 
         /// The name in metrics, and for `martlet doctor`.
         package var name: String {
@@ -44,6 +44,7 @@ package final class BrokerStatus: Sendable {
             case .metadataLoginRefused: "login_refused"
             case .metadataPermissionDenied: "permission_denied"
             case .metadataTLSRefused: "tls_refused"
+            case .metadataLoginsDisabled: "logins_disabled"
             }
         }
 
@@ -57,6 +58,7 @@ package final class BrokerStatus: Sendable {
             case .metadataLoginRefused: "etcd refuses the broker's login"
             case .metadataPermissionDenied: "etcd denies the broker's user a permission"
             case .metadataTLSRefused: "TLS with etcd fails"
+            case .metadataLoginsDisabled: "etcd has no logins, and may have lost its data"
             }
         }
     }
@@ -67,6 +69,8 @@ package final class BrokerStatus: Sendable {
     private let startNanoseconds = Atomic<Int64>(0)
     package let progress = OpeningProgress()
     package let health: LocalHealth
+    /// By the name of a listener, and for etcd. Only the first shard changes it.
+    private let tlsUses = PublishedValue<[String: TLSUse]>()
     private let beginning = MonotonicTime.current()
     private let failed: @Sendable (StartupError) -> Void
     private let firstFailure = Mutex<StartupError?>(nil)
@@ -116,6 +120,16 @@ package final class BrokerStatus: Sendable {
         } else {
             troubleBits.bitwiseAnd(~(1 << trouble.rawValue), ordering: .relaxed)
         }
+    }
+
+    /// The state of the broker's keys and certificates, ordered by their usage.
+    package var tls: [TLSUse] { (tlsUses.current ?? [:]).values.sorted { $0.usage < $1.usage } }
+
+    /// Replaces what is known of one usage. Called only on the first shard.
+    package func publish(_ use: TLSUse) {
+        var uses = tlsUses.current ?? [:]
+        uses[use.usage] = use
+        tlsUses.set(uses)
     }
 
     /// How long the start took. While the broker is still starting: the time since the start began.

@@ -37,19 +37,3 @@ package final class ClusterView {
         return true
     }
 }
-
-extension ClusterView {
-    /// The replicas of this broker that are not in sync, without those that have no leader to catch up with or are
-    /// being moved here.
-    package var laggingReplicaCount: Int {
-        let id = nodeID
-        var count = 0
-        for topic in image.topics.all {
-            for partition in topic.partitions where partition.replicas.contains(id) {
-                let shouldBeInSync = partition.leader != .none && !partition.addingReplicas.contains(id)
-                if shouldBeInSync, !partition.inSyncReplicas.contains(id) { count += 1 }
-            }
-        }
-        return count
-    }
-}

@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletController
+import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
@@ -41,10 +42,22 @@ package enum ControlMessage: Sendable {
     case move(to: String?, isDryRun: Bool, reply: @Sendable (ControllerError?) -> Void)
     /// Store this broker's metadata in an etcd that has lost it. The reply has the reason if that is not done.
     case recover(isDryRun: Bool, reply: @Sendable (ControllerError?) -> Void)
+    /// Poll the members of etcd.
+    case survey(reply: @Sendable (MembershipSurvey) -> Void)
     /// A shard has applied the metadata update with this number, and has opened its partitions.
     case applied(update: UInt64)
     /// Reply with the metrics, in Prometheus' text format.
     case metrics(reply: MetricsGatherer.Reply)
+}
+
+/// What only the control plane can find out about the other processes of a cluster.
+package struct MembershipSurvey: Sendable {
+    /// Empty if etcd has never listed them, or the broker is alone.
+    package var etcdMembers: [CheckClusterResponse.EtcdMemberStatus] = []
+    /// The brokers whose machines refuse connections to their ports.
+    package var refusingBrokers: Set<NodeID> = []
+
+    package init() {}
 }
 
 /// A shard, as the control plane talks with it about the cluster.

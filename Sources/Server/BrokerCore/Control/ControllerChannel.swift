@@ -86,6 +86,11 @@ package final class ControllerChannel {
         control?.post(.recover(isDryRun: isDryRun, reply: loop.expect(completion)))
     }
 
+    /// Has the members of etcd polled. That takes some seconds if one of them does not respond.
+    package func survey(completion: @escaping (MembershipSurvey) -> Void) {
+        control?.post(.survey(reply: loop.expect(completion)))
+    }
+
     // MARK: Topics that are created on demand
 
     /// Auto-creates topics that a client named. The current response says that they do not exist; a retry finds them.

@@ -7,6 +7,8 @@ import MartletTLS
 package struct ListenerTLS: Sendable {
     package private(set) var settings: TLSSettings
     package private(set) var context: TLSContext
+    /// The certificates of the trust store.
+    let authorities: [Certificate]
     /// Turns the subjects of certificates into principals; nil if users log in by SASL.
     let mapping: PrincipalMapping?
 
@@ -20,9 +22,12 @@ package struct ListenerTLS: Sendable {
             if let earlier, earlier.settings == read {
                 settings = earlier.settings
                 context = earlier.context
+                authorities = earlier.authorities
             } else {
                 settings = read
                 context = try TLSContext(server: read)
+                // A listener that checks no certificates of clients works with any trust store.
+                authorities = (try? read.authorities()) ?? []
             }
             let rules = ListenerSettings(all, listener: listener.name)[.sslPrincipalMappingRules]
             mapping = listener.securityProtocol == .tls ? try PrincipalMapping(rules) : nil

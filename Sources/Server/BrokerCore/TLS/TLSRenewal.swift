@@ -31,6 +31,7 @@ package final class TLSRenewal {
         current = try ListenerTLS(listener, settings: view.liveSettings.inForce)
         since = loop.now
         publish(current)
+        view.context.status.publish(TLSUse(listener: listener.name, tls: current, problem: nil))
         loop.schedule(after: .seconds(1), read)
     }
 
@@ -56,6 +57,7 @@ package final class TLSRenewal {
             log.error("TLS is not renewed, and goes on as before", metadata: ["error": "\(problem)"])
         }
         loggedProblem = problem
+        view.context.status.publish(TLSUse(listener: listener.name, tls: new, problem: problem))
         guard new.context !== current.context else { return }
         publish(new)
         if new.settings != current.settings { log.info("TLS is renewed", metadata: ["listener": "\(listener.name)"]) }

@@ -13,15 +13,18 @@ public struct DescribeQuorumRequest: KafkaRequest {
 
     public var topics: [TopicData] = []
     public var asksForHealth: Bool = false
+    public var asksForSetup: Bool = false
 
     public init() {}
 
     public init(
         topics: [TopicData] = [],
         asksForHealth: Bool = false,
+        asksForSetup: Bool = false,
     ) {
         self.topics = topics
         self.asksForHealth = asksForHealth
+        self.asksForSetup = asksForSetup
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -30,6 +33,7 @@ public struct DescribeQuorumRequest: KafkaRequest {
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 10000: asksForHealth = try field.bool()
+            case 10001: asksForSetup = try field.bool()
             default: return false
             }
             return true
@@ -40,10 +44,16 @@ public struct DescribeQuorumRequest: KafkaRequest {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         try writer.writeArray(topics, compact: true, version: version)
         let hasAsksForHealth = asksForHealth
-        writer.writeTagCount(hasAsksForHealth)
+        let hasAsksForSetup = asksForSetup
+        writer.writeTagCount(hasAsksForHealth, hasAsksForSetup)
         if hasAsksForHealth {
             let start = writer.beginTaggedField(10000)
             writer.write(asksForHealth)
+            writer.insertSize(at: start)
+        }
+        if hasAsksForSetup {
+            let start = writer.beginTaggedField(10001)
+            writer.write(asksForSetup)
             writer.insertSize(at: start)
         }
     }
@@ -112,6 +122,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
     public var topics: [TopicData] = []
     public var nodes: [Node] = []
     public var health: BrokerHealth? = nil
+    public var setup: BrokerSetup? = nil
 
     public init() {}
 
@@ -121,12 +132,14 @@ public struct DescribeQuorumResponse: KafkaResponse {
         topics: [TopicData] = [],
         nodes: [Node] = [],
         health: BrokerHealth? = nil,
+        setup: BrokerSetup? = nil,
     ) {
         self.errorCode = errorCode
         self.errorMessage = errorMessage
         self.topics = topics
         self.nodes = nodes
         self.health = health
+        self.setup = setup
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -138,6 +151,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
         try cursor.taggedFields { (tag, field) throws(DecodeError) in
             switch tag {
             case 10000: health = try field.nullableStructure(version: version)
+            case 10001: setup = try field.nullableStructure(version: version)
             default: return false
             }
             return true
@@ -153,10 +167,16 @@ public struct DescribeQuorumResponse: KafkaResponse {
             try writer.writeArray(nodes, compact: true, version: version)
         } else if !nodes.isEmpty { throw .unsupportedField }
         let hasHealth = health != nil
-        writer.writeTagCount(hasHealth)
+        let hasSetup = setup != nil
+        writer.writeTagCount(hasHealth, hasSetup)
         if hasHealth {
             let start = writer.beginTaggedField(10000)
             try writer.writeNullable(health, version: version)
+            writer.insertSize(at: start)
+        }
+        if hasSetup {
+            let start = writer.beginTaggedField(10001)
+            try writer.writeNullable(setup, version: version)
             writer.insertSize(at: start)
         }
     }
@@ -485,5 +505,166 @@ public struct DescribeQuorumResponse: KafkaResponse {
         }
 
         public static func minimumSize(version: Int16) -> Int { 22 }
+    }
+
+    public struct BrokerSetup: KafkaStructure {
+        public var softwareVersion: String = ""
+        public var commit: String = ""
+        public var certificates: [UsedCertificate] = []
+        public var unusableFiles: [UnusableFile] = []
+        public var overruledSettings: [OverruledSetting] = []
+
+        public init() {}
+
+        public init(
+            softwareVersion: String = "",
+            commit: String = "",
+            certificates: [UsedCertificate] = [],
+            unusableFiles: [UnusableFile] = [],
+            overruledSettings: [OverruledSetting] = [],
+        ) {
+            self.softwareVersion = softwareVersion
+            self.commit = commit
+            self.certificates = certificates
+            self.unusableFiles = unusableFiles
+            self.overruledSettings = overruledSettings
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            softwareVersion = try cursor.string(compact: true)
+            commit = try cursor.string(compact: true)
+            certificates = try cursor.array(compact: true, version: version)
+            unusableFiles = try cursor.array(compact: true, version: version)
+            overruledSettings = try cursor.array(compact: true, version: version)
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(softwareVersion, compact: true)
+            try writer.write(commit, compact: true)
+            try writer.writeArray(certificates, compact: true, version: version)
+            try writer.writeArray(unusableFiles, compact: true, version: version)
+            try writer.writeArray(overruledSettings, compact: true, version: version)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 6 }
+    }
+
+    public struct UsedCertificate: KafkaStructure {
+        public var usage: String = ""
+        public var isAuthority: Bool = false
+        public var subject: String = ""
+        public var endTimestamp: Int64 = 0
+
+        public init() {}
+
+        public init(
+            usage: String = "",
+            isAuthority: Bool = false,
+            subject: String = "",
+            endTimestamp: Int64 = 0,
+        ) {
+            self.usage = usage
+            self.isAuthority = isAuthority
+            self.subject = subject
+            self.endTimestamp = endTimestamp
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            usage = try cursor.string(compact: true)
+            isAuthority = try cursor.bool()
+            subject = try cursor.string(compact: true)
+            endTimestamp = try cursor.int64()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(usage, compact: true)
+            writer.write(isAuthority)
+            try writer.write(subject, compact: true)
+            writer.write(endTimestamp)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 12 }
+    }
+
+    public struct UnusableFile: KafkaStructure {
+        public var usage: String = ""
+        public var reason: String = ""
+
+        public init() {}
+
+        public init(
+            usage: String = "",
+            reason: String = "",
+        ) {
+            self.usage = usage
+            self.reason = reason
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            usage = try cursor.string(compact: true)
+            reason = try cursor.string(compact: true)
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(usage, compact: true)
+            try writer.write(reason, compact: true)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 3 }
+    }
+
+    public struct OverruledSetting: KafkaStructure {
+        public var name: String = ""
+        public var ownValue: String? = ""
+        public var origin: String = ""
+        public var overrulingName: String = ""
+        public var overrulingValue: String? = ""
+        public var isForAllBrokers: Bool = false
+
+        public init() {}
+
+        public init(
+            name: String = "",
+            ownValue: String? = "",
+            origin: String = "",
+            overrulingName: String = "",
+            overrulingValue: String? = "",
+            isForAllBrokers: Bool = false,
+        ) {
+            self.name = name
+            self.ownValue = ownValue
+            self.origin = origin
+            self.overrulingName = overrulingName
+            self.overrulingValue = overrulingValue
+            self.isForAllBrokers = isForAllBrokers
+        }
+
+        public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
+            name = try cursor.string(compact: true)
+            ownValue = try cursor.nullableString(compact: true)
+            origin = try cursor.string(compact: true)
+            overrulingName = try cursor.string(compact: true)
+            overrulingValue = try cursor.nullableString(compact: true)
+            isForAllBrokers = try cursor.bool()
+            try cursor.skipTaggedFields()
+        }
+
+        public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
+            try writer.write(name, compact: true)
+            try writer.write(ownValue, compact: true)
+            try writer.write(origin, compact: true)
+            try writer.write(overrulingName, compact: true)
+            try writer.write(overrulingValue, compact: true)
+            writer.write(isForAllBrokers)
+            writer.writeUnsignedVarint(0)
+        }
+
+        public static func minimumSize(version: Int16) -> Int { 7 }
     }
 }

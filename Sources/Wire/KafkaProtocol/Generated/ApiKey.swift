@@ -114,6 +114,7 @@ public enum ApiKey: Int16, CaseIterable, Sendable {
     case alterDemotion = 1017
     case restoreTopic = 1018
     case restorePositions = 1019
+    case checkCluster = 1020
 }
 
 extension ApiVersionTable {
@@ -229,5 +230,6 @@ extension ApiVersionTable {
         Row(.alterDemotion, "AlterDemotion", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.restoreTopic, "RestoreTopic", 0...0, flexibleFrom: 0, on: [.broker]),
         Row(.restorePositions, "RestorePositions", 0...0, flexibleFrom: 0, on: [.broker]),
+        Row(.checkCluster, "CheckCluster", 0...0, flexibleFrom: 0, on: [.broker]),
     ]
 }

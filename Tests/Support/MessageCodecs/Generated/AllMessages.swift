@@ -55,6 +55,8 @@ package let allMessages: [any KafkaMessage.Type] = [
     RestoreTopicResponse.self,
     RestorePositionsRequest.self,
     RestorePositionsResponse.self,
+    CheckClusterRequest.self,
+    CheckClusterResponse.self,
     JoinGroupRequest.self,
     JoinGroupResponse.self,
     HeartbeatRequest.self,

@@ -34,7 +34,7 @@ import Testing
 
     @Test(arguments: ["NOSPACE", "CORRUPT"]) func theStatusTellsWhetherEtcdIsFull(alarm: String) throws {
         let json = try JSON(Array(#"{"dbSize":"5","errors":["memberID:7 alarm:\#(alarm) "]}"#.utf8))
-        #expect(try GatewayResponse.usage(json).isFull == (alarm == "NOSPACE"))
+        #expect(try GatewayResponse.status(json).alarms.contains("NOSPACE") == (alarm == "NOSPACE"))
     }
 
     @Test func watchesReportPutsAndTheirEnd() {

@@ -31,11 +31,6 @@ struct ClusterBrokersCommand: ParsableCommand {
 
     private func show(_ session: ClusterSession, _ notice: WaitNotice) {
         session.call(session.admin.cluster.layout) { layout in
-            if wait, !layout.shortcomings.isEmpty {
-                notice.show(layout.shortcomings)
-                session.eventLoop.schedule(after: .seconds(1)) { show(session, notice) }
-                return
-            }
             session.write(json ? layout.brokerSummaries.jsonLines : layout.brokerTable.fitted)
             session.finish()
         }
