@@ -171,7 +171,7 @@ test: test-tools $(if $(WITH_GATE),$(GATE_TOOLS)) ## Install what is missing, th
 nightly: ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (hours)
 nightly: test-tools java-packages client-tools console-tools container-tools all-examples download-opensearch download-seaweedfs \
 		$(call for_part,containers,rehearsal-tools) $(call for_part,arm64,arm64-tools) $(call for_part,acceptance,build-earlier) \
-		$(call for_part,benchmarks,benchmark-tools)
+		$(call for_part,benchmarks,benchmark-tools) $(call for_part,drills,drill-tools)
 	$(RUN_TIER) nightly $(PARTS)
 
 # ---- Single kinds of tests ----

@@ -546,8 +546,10 @@ let cliTargets: [Target] = [
     library(
         "CLI/OfflineTools",
         [
-            "Authorization", "Broker", "Bytes", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "LogStorage",
+            "Authorization", "Broker", "Bytes", "Cryptography", "EtcdGateway", "EtcdStore", "Files", "HTTPClient",
+            "LogStorage",
             "MartletCollections", "MartletConfiguration", "Metadata", "PlainText", "Runtime", "SASL", "TLS",
+            "TextFormats",
         ], release: .unoptimized),
     library(
         "CLI/ServerEnvironment",

@@ -178,12 +178,15 @@ $(SCHEMA_SUITE): | $(VENV)
 
 # ---- What each kind of test needs ----
 
-.PHONY: test-tools benchmark-tools client-tools console-tools container-tools all-examples publishing-tools rehearsal-tools arm64-tools
+.PHONY: test-tools benchmark-tools client-tools console-tools container-tools drill-tools all-examples publishing-tools rehearsal-tools arm64-tools
 
 test-tools: toolchain build-packages test-packages $(VENV) $(SCHEMA_SUITE) download-etcd kafka-messages
 
 benchmark-tools: test-tools java-packages console-tools ## Install what the programs in Benchmarks need
 	$(call install,jq librdkafka-dev valgrind wrk)
+
+drill-tools:
+	$(call install,adduser curl iproute2 openssl procps systemd-container)
 
 client-tools: java-packages
 	$(call install,$(if $(KAFKA_HOME),libavro-java))

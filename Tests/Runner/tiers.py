@@ -49,6 +49,7 @@ ACCEPTANCE_FILES = {
     "kills": ["test_*kill*.py", "test_cluster_losses.py"],
     "ecosystem": ["test_*ecosystem.py"],
     "migration": ["test_migration*.py", "test_import.py", "test_mirrors_export.py", "test_mirrors_sources.py"],
+    "drills": ["test_drills.py"],
     "packaging": ["test_installed.py"],
     "console": ["test_console*.py", "test_single_sign_on_in_browser.py", "test_http_api_schemathesis.py"],
     "client": ["test_swift_client.py", "test_swift_streams.py"],

@@ -40,11 +40,12 @@ class S3Server:
     # The environment variable that names the server's program.
     variable = None
 
-    def __init__(self, program, folder):
+    def __init__(self, program, folder, host="127.0.0.1"):
+        self.host = host
         self.program = program
         self.folder = Path(folder)
         self.port = reserve_port()
-        self.endpoint = f"http://127.0.0.1:{self.port}"
+        self.endpoint = f"http://{host}:{self.port}"
         self.client = botocore.session.Session().create_client(
             "s3",
             region_name="us-east-1",
@@ -91,7 +92,7 @@ class Versity(S3Server):
     variable = "S3_SERVER"
 
     def command(self):
-        address = f"127.0.0.1:{self.port}"
+        address = f"{self.host}:{self.port}"
         return [
             self.program,
             "-addr",
@@ -121,7 +122,7 @@ class SeaweedFS(S3Server):
         options = dict(zip(port_options, reserve_ports(len(port_options))))
         options |= {
             "dir": self.folder,
-            "ip": "127.0.0.1",
+            "ip": self.host,
             "master.peers": "none",
             "master.telemetry": "false",
             "filer.localSocket": self.folder / "filer.sock",

@@ -88,20 +88,30 @@ package struct Profiles {
         guard !all.contains(where: { $0.name == profile.name }) else {
             throw ValidationError("the profile '\(profile.name)' exists already; change it in \(Profiles.path)")
         }
+        try save(replacing: profile)
+    }
+
+    /// Writes the file with this profile in place of any that has its name.
+    package func save(replacing profile: Profile) throws {
+        let kept = all.first { $0.name == profile.name }.map(lines(without:)) ?? lines
         let heading: [Substring] = ["", "[\(profile.name)]"]
         let settings =
             Profiles.line("bootstrap", profile.bootstrap) + Profiles.line("command-config", profile.commandConfig)
-        try Profiles.save(lines + heading + settings)
+        try Profiles.save(kept + heading + settings)
     }
 
     /// - Throws: a `ValidationError` for the current profile. Without it, commands would silently use another cluster.
     package func save(deleting name: String) throws {
-        let deleted = try named(name).lineIndices
+        let deleted = try named(name)
         guard name != current else {
             throw ValidationError(
                 "'\(name)' is the current profile; first run 'martlet profile use' with another or --none")
         }
-        try Profiles.save(lines.indices.filter { !deleted.contains($0) }.map { lines[$0] })
+        try Profiles.save(lines(without: deleted))
+    }
+
+    private func lines(without profile: Profile) -> [Substring] {
+        lines.indices.filter { !profile.lineIndices.contains($0) }.map { lines[$0] }
     }
 
     private static func line(_ key: String, _ value: String?) -> [Substring] {

@@ -41,7 +41,8 @@ struct Martlet: ParsableCommand {
                 GroupCommand.self, TxnCommand.self, SchemaCommand.self, ClusterCommand.self, MirrorsCommand.self,
                 ImportCommand.self, ClientCommand.self, QuotaCommand.self,
                 UserCommand.self, AclCommand.self, ApplyCommand.self, ProfileCommand.self,
-                LogCommand.self, RemoteCommand.self, SecureCommand.self, DoctorCommand.self, BenchCommand.self,
+                LogCommand.self, RemoteCommand.self, SecureCommand.self, MachineCommand.self, EtcdCommand.self,
+                DoctorCommand.self, BenchCommand.self,
                 CompletionCommand.self, ManualCommand.self,
             ],
             version: Version.text)

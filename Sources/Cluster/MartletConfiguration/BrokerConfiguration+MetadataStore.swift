@@ -13,6 +13,8 @@ extension BrokerConfiguration {
         public let keyFile: String?
         /// Whether old revisions may be deleted.
         public let compactsHistory: Bool
+        /// Whether a new broker may found the cluster.
+        public let createsCluster: Bool
 
         /// Returns nil for a broker that is alone. It may have the other keys, for the store that it grows to.
         init?(_ settings: BrokerSettings, _ problems: inout [ConfigurationProblem]) {
@@ -36,6 +38,7 @@ extension BrokerConfiguration {
             certificateFile = settings[.metadataStoreCertificateFile]?.nilIfEmpty
             keyFile = settings[.metadataStoreKeyFile]?.nilIfEmpty
             compactsHistory = settings[.metadataStoreCompact]
+            createsCluster = settings[.metadataStoreCreate]
             if !address.hasPrefix("etcds://") {
                 let message = "needs an address with etcds://"
                 problems += settings.problemsIfSet(.metadataStoreCaFile, message: message)

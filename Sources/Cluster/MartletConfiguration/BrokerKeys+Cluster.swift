@@ -49,6 +49,13 @@ extension BrokerSetting<Bool> {
             "martlet.metadata.store.compact", true,
             about: "Whether old revisions in etcd are deleted; false if other programs need the history of this etcd."))
 
+    public static let metadataStoreCreate = Self(
+        boolean(
+            "martlet.metadata.store.create", true,
+            about:
+                "Whether a broker with empty log directories founds the cluster if etcd does not have it; if false, it "
+                + "waits for martlet cluster finish, a recovery or a restore."))
+
     public static let demotionEnable = Self(
         boolean(
             "martlet.demotion.enable", true, update: .clusterWide,
@@ -96,7 +103,8 @@ extension BrokerSetting<String> {
 extension BrokerKeys {
     static let cluster = definitions(
         .metadataStore, .metadataStoreUser, .metadataStorePasswordFile, .metadataStoreCaFile,
-        .metadataStoreCertificateFile, .metadataStoreKeyFile, .metadataStoreCompact, .diskTimeoutMs,
+        .metadataStoreCertificateFile, .metadataStoreKeyFile, .metadataStoreCompact, .metadataStoreCreate,
+        .diskTimeoutMs,
         .interBrokerListenerName, .securityInterBrokerProtocol, .replicaSelectorClass, .autoLeaderRebalanceEnable,
         .leaderImbalanceCheckIntervalSeconds, .electionWaitMs, .demotionEnable, .demotionWaitMs)
 }

@@ -59,13 +59,22 @@ extension StoppedBroker {
     }
 
     private func refusal(_ problem: LogFounder.Problem) -> StartupError {
+        if case .unavailable(.permissionDenied) = problem {
+            return StartupError(
+                .configuration,
+                "\(problem). Its user may only use another name: 'martlet cluster init --etcd-user root' makes one for this name"
+            )
+        }
         if case .unavailable = problem { return StartupError(.environment, "\(problem)") }
         return StartupError(
-            .configuration, "\(problem): give the restored cluster a new name in martlet.metadata.store")
+            .configuration,
+            "\(problem): give the restored cluster a new name in martlet.metadata.store, or an empty etcd by 'martlet etcd reset'"
+        )
     }
 
     private func checkThatDirectoriesAreEmpty() throws {
-        let harmless = [LogDirectory.lockName, "lost+found", Self.unfinishedName]
+        // `security` has the keys and settings of `martlet secure`.
+        let harmless = [LogDirectory.lockName, "lost+found", "security", Self.unfinishedName]
         for path in configuration.logDirectories where try fileSystem.status(path) != nil {
             guard try fileSystem.list(path).allSatisfy(harmless.contains) else {
                 throw StartupError(.configuration, "\(path) is not empty: choose another directory with --data")

@@ -14,13 +14,14 @@ import pytest
 from testkit import brokers, clusters
 from testkit.certificates import Identity
 from testkit.paths import BINARY, ROOT
-from testkit.programs import Program
 from testkit.reserved_ports import reserve_ports
 from testkit.selection import need
 from testkit.tools import Tools
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
+
+HOSTS = "192.0.2.1 192.0.2.2 192.0.2.3"
 
 
 def shell(line, environment=None):
@@ -132,68 +133,129 @@ def test_the_way_back_for_a_deleted_administrator(tmp_path, way):
         assert "admin" in output(*blocks["Afterwards"])
 
 
-@contextlib.contextmanager
-def secured_etcd(etcd, broker):
-    """Runs etcd with the settings that were printed for the broker. Logins are not turned on yet."""
-    for name in ("authority.pem", "etcd/member.pem", "etcd/peer.pem", "etcd/peer-authority.pem"):
-        shutil.copy(broker.data / "security" / name, broker.directory)
-    variables = [line.replace("/etc/etcd", str(broker.directory)) for line in broker.lines("ETCD_")]
-    with Program(
-        "env", *variables, *(str(word).replace("http:", "https:") for word in etcd.command), "--bcrypt-cost", 4
-    ):
-        wait_until(lambda: shell("; ".join([*broker.lines("export"), "etcdctl endpoint health"])).returncode == 0)
-        yield
+class SecuredEtcd(clusters.Etcd):
+    """Somebody else's etcd, which asks for a certificate and for a login. `options` name it to Martlet's commands."""
 
+    def __init__(self, directory):
+        super().__init__(directory)
+        authority = Identity(directory)
+        certificate = authority.issue("O=etcd").file
+        (directory / "root.password").write_text("secret\n")
+        self.command = [str(word).replace(self.url, self.url.replace("http:", "https:")) for word in self.command]
+        self.command += ["--cert-file", certificate, "--key-file", certificate, "--bcrypt-cost", "4"]
+        self.command += ["--trusted-ca-file", authority.chain_file, "--client-cert-auth"]
+        self.etcdctl = (
+            f"etcdctl --endpoints {self.url.replace('http:', 'https:')} --cacert {authority.chain_file} "
+            f"--cert {certificate} --key {certificate}"
+        )
+        self.options = (
+            f"--etcd {self.store.replace('etcd:', 'etcds:')} --etcd-authority {authority.chain_file} "
+            f"--etcd-certificate {certificate} --etcd-user root --etcd-password-file {directory}/root.password"
+        )
 
-def test_a_cluster_over_an_etcd_with_certificates_and_logins(tmp_path):
-    etcd = clusters.Etcd(tmp_path)
-    store = "--etcd " + etcd.store.replace("etcd:", "etcds:")
-    first = Secured(tmp_path, store)
-    second = Secured(tmp_path, f"{store} --broker 127.0.0.1", ["--data", tmp_path / "second"])
-    folder, exports = first.data / "security", "; ".join(first.lines("export"))
-
-    def etcdctl(user, words):
-        return shell(f"{exports}; etcdctl --user {user}:$(< {folder}/etcd/{user.split('-')[0]}.password) {words}")
-
-    with secured_etcd(etcd, first):
-        assert findings(f"--config {first.config}") == ["etcd.open"]
-        output("\n".join(first.lines("export|etcdctl")))
-        assert findings(f"--config {first.config}") == []
-        assert "permission denied" in etcdctl("martlet-tested", "get /martlet/other/x").stderr
-        with first, second:
-            for topic in ("one", "two"):
-                # Setting a password ends the user's tokens.
-                assert (
-                    etcdctl(
-                        "root", f"user passwd martlet-tested --interactive=false < {folder}/etcd/martlet.password"
-                    ).returncode
-                    == 0
-                )
-                output(
-                    f"martlet topic create {topic} --replication-factor 2 --config min.insync.replicas=2 {first.login}"
-                )
-                output(f"echo hello | martlet produce {topic} {first.login}")
-            assert "token" not in first.log_text()
+    def __enter__(self):
+        with contextlib.ExitStack() as on_failure:
+            on_failure.push(super().__enter__())
+            wait_until(lambda: shell(f"{self.etcdctl} endpoint health").returncode == 0)
+            output(f"{self.etcdctl} user add root:secret; {self.etcdctl} auth enable")
+            on_failure.pop_all()
+        return self
 
 
 def test_a_broker_grows_to_an_etcd_with_certificates_and_logins(tmp_path):
-    etcd, first = clusters.Etcd(tmp_path), Secured(tmp_path)
-    store = "--etcd " + etcd.store.replace("etcd:", "etcds:")
-    first.printed = output(f"{first.secure} {store}")
-    (grow,) = first.lines("martlet cluster grow")
-    with secured_etcd(etcd, first):
-        output("\n".join(first.lines("export|etcdctl")))
+    first = Secured(tmp_path)
+    with SecuredEtcd(tmp_path) as etcd:
+        assert "martlet cluster init" in shell(f"martlet secure --data {tmp_path}/new {etcd.options}").stderr
+        first.printed = output(f"{first.secure} {etcd.options}")
+        (grow,) = first.lines("martlet cluster grow")
         with open(first.config, "a") as settings:
             print(*first.lines("martlet.metadata.store"), sep="\n", file=settings)
-        assert "martlet cluster grow" not in output(f"{first.secure} {store}")
+        assert "martlet cluster grow" not in output(f"{first.secure} {etcd.options}")
         with first:
             output(f"martlet topic create kept {first.login}; echo hello | martlet produce kept {first.login}")
             assert "needs an address with etcds://" in shell(grow.replace("etcds:", "etcd:")).stderr
             output(grow)
             first.restart_after_kill()
-            with Secured(tmp_path, f"{store} --broker 127.0.0.1", ["--data", tmp_path / "second"]):
+            with Secured(tmp_path, f"{etcd.options} --broker 127.0.0.1", ["--data", tmp_path / "second"]) as second:
+                assert findings(f"--config {second.config}") == []
+                # Setting a password ends the user's tokens.
+                password = first.data / "security/etcd.password"
+                output(f"{etcd.etcdctl} --user root:secret user passwd martlet-tested --interactive=false < {password}")
                 assert "kept is on 2" in output(f"martlet cluster move kept --to 2 {first.login}")
                 assert output(f"martlet consume kept --from beginning --until-end {first.login}") == "hello\n"
+                assert "token" not in first.log_text()
+
+
+def test_doctor_names_an_etcd_that_is_open(tmp_path):
+    with clusters.Etcd(tmp_path) as etcd:
+        wait_until(etcd.is_healthy)
+        options = f"--listen localhost:0 --data {tmp_path}/data --set martlet.metadata.store={etcd.store}"
+        assert findings(options) == ["etcd.open"]
+
+
+def test_a_new_cluster_gets_its_own_user_in_an_existing_etcd(tmp_path):
+    with SecuredEtcd(tmp_path) as etcd:
+        for _ in range(2):
+            output(f"martlet cluster init {tmp_path}/shop {HOSTS} {etcd.options}")
+        folder = tmp_path / "shop/192.0.2.1"
+        assert "martlet.metadata.store.user=martlet-tested\n" in (folder / "server.properties").read_text()
+        assert not any("secret" in path.read_text() for path in (tmp_path / "shop").rglob("*") if path.is_file())
+        as_broker = f"{etcd.etcdctl} --user martlet-tested:$(< {folder}/etcd.password)"
+        assert "permission denied" in shell(f"{as_broker} get /martlet/other/x").stderr
+        output(f"{as_broker} put /martlet/tested/cluster-id taken")
+        assert "already" in shell(f"martlet cluster init {tmp_path}/other {HOSTS} {etcd.options}").stderr
+        assert "its administrator" in shell(f"martlet etcd reset {tmp_path}/shop").stderr
+
+
+def test_repeating_cluster_init_changes_no_key_or_setting(tmp_path):
+    init = f"martlet cluster init {tmp_path}/shop {HOSTS} --set log.retention.hours=24"
+
+    def contents():
+        files = [path for path in tmp_path.rglob("[!.]*") if path.is_file()]
+        assert {path.stat().st_mode & 0o777 for path in files} == {0o600}
+        return {path: path.read_text() for path in files if path.name != "inventory.properties"}
+
+    for seconds in (0.01, 0.02, 0.04, 0.06, 0.08, 0.12):
+        shell(f"timeout -s KILL {seconds} {init}")
+    output(init)
+    before = contents()
+    output(init)
+    assert "edit each machine's file" in shell(init.replace("=24", "=48")).stderr
+    assert "martlet machine replace" in shell(init.replace("192.0.2.3", "192.0.2.4")).stderr
+    assert contents() == before
+    assert "192.0.2.1:9092,192.0.2.2:9092,192.0.2.3:9092" in before[tmp_path / "shop/client.properties"]
+
+
+@pytest.mark.parametrize(
+    ("third", "message"),
+    [
+        ("", "at least three hosts"),
+        ("192.0.2.1", "the same machine"),
+        ("localhost", "cannot reach"),
+        ("192.0.2.3:9092", "without a port"),
+        ("../outside", "neither a host name"),
+        ("misspelt.invalid", "no address for misspelt.invalid"),
+    ],
+)
+def test_cluster_init_writes_nothing_for_a_wrong_host(tmp_path, third, message):
+    assert message in shell(f"martlet cluster init {tmp_path}/shop 192.0.2.1 192.0.2.2 {third}").stderr
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_a_backup_is_restored_into_a_newly_secured_directory(tmp_path):
+    (tmp_path / "bucket/.martlet-store").mkdir(parents=True)
+    url = f"file://{tmp_path}/bucket"
+    for name in ("lost", "new"):
+        (tmp_path / name).mkdir()
+    lost, new = (Secured(tmp_path / name, arguments=["--set", f"martlet.remote.url={url}"]) for name in ("lost", "new"))
+    with lost:
+        output(f"martlet topic create kept {lost.login}; echo hello | martlet produce kept {lost.login}")
+        output(f"martlet remote checkpoint {lost.login}")
+    assert "rescue.properties" in output(f"martlet remote restore {url} --config {new.config}")
+    with new:
+        output(f"cd {new.data}/security; martlet user create admin --command-config rescue.properties < admin.password")
+        output(f"martlet remote status --wait {new.login}")
+        assert output(f"martlet consume kept --from beginning --until-end {new.login}") == "hello\n"
 
 
 def test_doctor_names_what_is_not_safe(tmp_path):

@@ -69,18 +69,8 @@ package struct OfflineRecoveryRun {
         _ stopped: StoppedBroker,
         _ request: (OfflineRecovery, @escaping (Result<Response, RecoveryProblem>) -> Void) -> Void
     ) throws -> Response {
-        var outcome: Result<Response, any Error> = .failure(Failure(description: "etcd has not responded"))
-        try EventLoop.run(name: "etcd") { eventLoop in
-            do {
-                request(try stopped.makeRecovery(on: eventLoop)) { result in
-                    outcome = result.mapError { $0 }
-                    eventLoop.stop()
-                }
-            } catch {
-                outcome = .failure(error)
-                eventLoop.stop()
-            }
+        try runEventLoop { eventLoop, finish in
+            request(try stopped.makeRecovery(on: eventLoop)) { result in finish(result.mapError { $0 }) }
         }
-        return try outcome.get()
     }
 }

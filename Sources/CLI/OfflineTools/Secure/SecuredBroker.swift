@@ -1,105 +1,115 @@
-import MartletEtcdGateway
+import Glibc
 import MartletPlainText
 import MartletRuntime
-import MartletTLS
 
-/// The certificates and the settings of one secured broker.
+/// `martlet secure`: the certificates and the settings of a broker that is alone, and of those that join it when it grows.
 package struct SecuredBroker {
     /// The directory for the broker's data.
-    let data: String
-    /// The name or address by which clients and other brokers reach it.
-    let broker: String
-    let port: Int
-    let interBrokerPort: Int
+    private let data: String
+    private let listeners: SecuredListeners
     /// The name of the first user.
-    let user: String
-    let etcd: String?
-    /// The path of the authority's key; nil for that in the data directory.
-    let authorityKey: String?
+    private let user: String
+    private let etcd: ExistingEtcd?
+    private let authorityKey: String
+    private let shared: PrivateFolder
+    private let own: PrivateFolder
 
-    package init(
-        data: String, broker: String, port: Int, interBrokerPort: Int, user: String, etcd: String?,
-        authorityKey: String?
-    ) {
-        self.data = data
-        self.broker = broker
-        self.port = port
-        self.interBrokerPort = interBrokerPort
+    /// - Parameter authorityKey: the path of the authority's key; nil for that in the data directory.
+    package init(data: String, listeners: SecuredListeners, user: String, etcd: ExistingEtcd?, authorityKey: String?) {
+        self.data = absolutePath(data)
+        self.listeners = listeners
         self.user = user
         self.etcd = etcd
-        self.authorityKey = authorityKey
+        shared = PrivateFolder(path: SecurityFolder.path(in: self.data))
+        own = shared.subfolder("broker-\(listeners.host)")
+        self.authorityKey = absolutePath(authorityKey ?? shared["authority.key"])
     }
 
-    /// Writes the files, and returns what is to be done next, and the paths of the settings.
-    package func prepare() throws -> (instructions: String, serverConfig: String, commandConfig: String) {
-        let folder = try SecurityFolder(data: absolutePath(data), authorityKey: authorityKey.map(absolutePath))
-        let clients = HostPort(host: broker, port: UInt16(port))
-        let store = try etcd.map { try SecuredEtcd($0, folder) }
-        let own = "broker-\(broker)"
+    package var serverConfig: String { own[SecurityFolder.serverSettings] }
+    package var commandConfig: String { shared[SecurityFolder.clientSettings] }
+
+    /// Writes the files, and returns what is to be done next.
+    package func prepare() throws -> String {
+        let isFirst = !shared.has(SecurityFolder.userSettings)
+        if isFirst, etcd != nil {
+            throw SetupError(
+                "--etcd lets a secured broker grow, and \(data) has none. 'martlet cluster init' makes a new cluster")
+        }
+        let security = try openSecurityFolder()
         var parts = [
             """
-            \(folder.authorityKey) is the key of the certificate authority.
+            \(authorityKey) is the key of the certificate authority.
             Take it off this machine: whoever has it can pass for a broker. Only this command needs it (--authority-key).
             """
         ]
-        if !folder.has(SecurityFolder.users) {
-            try folder.makeFirstUser(user, at: clients)
-            parts.append("The user \(user) may do everything. The password is in \(folder["client.properties"]).")
+        if isFirst {
+            try security.writeRescueSettings(brokers: [listeners], keys: own)
+            try security.makeFirstUser(user, brokers: [listeners])
+            parts.append("The user \(user) may do everything. The password is in \(commandConfig).")
         }
-        try folder.issue("\(own)/broker.pem", to: "broker", hosts: [broker])
-        try folder.write("\(own)/authority.pem", folder.authority.chainPEM)
-        if let store { parts += try store.prepare(brokerFolder: own, host: broker) }
-        if folder.has("\(own)/server.properties") {
-            parts.append("The certificates in \(folder[own]) are renewed. Its server.properties is kept as it is.")
-            if let store, try !hasSettingsForEtcd(folder["\(own)/server.properties"]) {
-                parts.append(store.growthInstructions(own))
-            }
+        let access = try etcd?.prepareAccess(in: shared)
+        try security.issueBrokerCertificate(for: listeners.host, into: own)
+        try own.copy(access?.fileNames ?? [], from: shared)
+        if own.has(SecurityFolder.serverSettings) {
+            parts.append("The certificates in \(own.path) are renewed. Its server.properties is kept as it is.")
+            if let access, try !hasSettingsForEtcd() { parts.append(growthInstructions(access)) }
         } else {
-            try folder.write("\(own)/server.properties", settings(folder, own) + (store?.settings(own) ?? ""))
+            var settings = try security.brokerSettings(
+                nodeID: takeNodeID(), listeners: listeners, data: data, keys: own)
+            settings.set(access?.settings(keys: own) ?? [])
+            try own.write(settings.text, to: SecurityFolder.serverSettings)
         }
-        parts.append(instructions(folder, own, clients))
-        return (parts.joined(separator: "\n\n") + "\n", folder["\(own)/server.properties"], folder["client.properties"])
+        parts.append(instructions)
+        return parts.joined(separator: "\n\n") + "\n"
     }
 
-    private func hasSettingsForEtcd(_ path: String) throws -> Bool {
-        try readText(path).split(separator: "\n").contains { $0.hasPrefix("martlet.metadata.store") }
-    }
-
-    private func settings(_ folder: SecurityFolder, _ own: String) throws -> String {
-        func listeners(_ host: String) -> String {
-            "CLIENTS://\(HostPort(host: host, port: UInt16(port))),"
-                + "BROKERS://\(HostPort(host: host, port: UInt16(interBrokerPort)))"
+    private func openSecurityFolder() throws -> SecurityFolder {
+        if !shared.has(SecurityFolder.authorityCertificate), access(authorityKey, F_OK) != 0 {
+            try CertificateAuthority.create(SecurityFolder.authorityName, in: shared, keyPath: authorityKey)
         }
-        let isLocal = broker == "localhost" || SocketAddress(broker, port: 0)?.isLoopback == true
-        return """
-            node.id=\(try folder.takeNodeID())
-            log.dirs=\(absolutePath(data))
-            listeners=\(listeners(isLocal ? broker : ""))
-            advertised.listeners=\(listeners(broker))
-            listener.security.protocol.map=CLIENTS:SASL_SSL,BROKERS:SSL
-            inter.broker.listener.name=BROKERS
-            ssl.keystore.location=\(folder[own])/broker.pem
-            ssl.truststore.location=\(folder[own])/authority.pem
-            listener.name.brokers.ssl.client.auth=required
-            sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256,PLAIN
-            authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-            \(try readText(folder[SecurityFolder.users]))
-            """
+        do {
+            return try SecurityFolder(shared, authorityKey: authorityKey)
+        } catch {
+            throw SetupError("\(error): name the key by --authority-key FILE")
+        }
     }
 
-    private func instructions(_ folder: SecurityFolder, _ own: String, _ address: HostPort) -> String {
-        let java = folder["client.properties"]
-        let librdkafka = folder["librdkafka.properties"]
+    /// Counts from 1. The folders of the brokers cannot be counted: they may have been moved to their machines.
+    private func takeNodeID() throws -> Int {
+        let last = try shared.readIfPresent("last-node-id").flatMap { Int32($0.prefix(while: \.isNumber)) }
+        let id = Int(last ?? 0) + 1
+        try shared.write("\(id)\n", to: "last-node-id")
+        return id
+    }
+
+    private func hasSettingsForEtcd() throws -> Bool {
+        try SettingsText(readText(serverConfig)).values().keys.contains { $0.hasPrefix("martlet.metadata.store") }
+    }
+
+    private func growthInstructions(_ access: EtcdAccess) -> String {
+        """
+        To make it the first broker of the cluster, add these lines there, and start it again:
+        \(access.loginSettings(keys: own).map { "    \($0.key)=\($0.value)" }.joined(separator: "\n"))
+        Then move its metadata to etcd:
+            martlet cluster grow --store \(access.store) --command-config \(commandConfig)
+        When three brokers run, give new topics three replicas:
+            martlet config set --broker default default.replication.factor=3 min.insync.replicas=2 \
+        --command-config \(commandConfig)
+        """
+    }
+
+    private var instructions: String {
+        let librdkafka = shared[SecurityFolder.librdkafkaSettings]
         return """
-            Start the broker. If \(broker) is another machine, first copy \(folder[own]) to the same place there.
-                martlet server --config \(folder[own])/server.properties
+            Start the broker. If \(listeners.host) is another machine, first copy \(own.path) to the same place there.
+                martlet server --config \(serverConfig)
 
             Connect with Martlet, kcat, Python or Java:
-                martlet topic list --command-config \(java)
+                martlet topic list --command-config \(commandConfig)
                 kcat -F \(librdkafka) -L
                 python3 -c 'import confluent_kafka as k; print(k.Producer(dict(line.strip().split("=", 1) \
             for line in open("\(librdkafka)"))).list_topics(timeout=30).topics)'
-                kafka-topics.sh --bootstrap-server \(address) --command-config \(java) --list
+                kafka-topics.sh --bootstrap-server \(listeners.clients) --command-config \(commandConfig) --list
             """
     }
 }

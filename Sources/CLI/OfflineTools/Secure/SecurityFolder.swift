@@ -2,40 +2,31 @@ import Glibc
 import MartletConfiguration
 import MartletCryptography
 import MartletFiles
-import MartletPlainText
 import MartletRuntime
 import MartletSASL
-import MartletTLS
 
-/// `DIR/security`, with its certificate authority. Only their owner can read its files.
+/// The folder with the certificate authority and the first user of one broker or cluster. It makes the files of brokers and clients.
 package struct SecurityFolder {
-    /// The file with the settings for the first user, which all brokers get.
-    static let users = "users.properties"
+    static let authorityName = "authority"
+    static let authorityCertificate = "authority.pem"
+    static let brokerCertificate = "broker.pem"
+    static let serverSettings = "server.properties"
+    static let clientSettings = "client.properties"
+    static let librdkafkaSettings = "librdkafka.properties"
+    /// The settings for the first user, which all brokers get.
+    static let userSettings = "users.properties"
+    private static let password = "admin.password"
 
-    let authority: TLSIdentity
-    /// The path of the authority's key.
-    let authorityKey: String
-    private let path: String
+    let files: PrivateFolder
+    private let authority: CertificateAuthority
 
-    /// Makes the authority if there is none.
-    init(data: String, authorityKey: String?) throws {
-        path = SecurityFolder.path(in: data)
-        let key = authorityKey ?? "\(path)/authority.key"
-        let certificate = "\(path)/authority.pem"
-        self.authorityKey = key
-        guard access(certificate, F_OK) == 0 || access(key, F_OK) == 0 else {
-            authority = try .authority(named: "Martlet authority \(SecurityFolder.secret().prefix(8))", days: 3_650)
-            try SecurityFolder.write(authority.keyPEM, to: key)
-            try SecurityFolder.write(authority.chainPEM, to: certificate)
-            return
-        }
-        let files = ["ssl.key.location": key, "ssl.certificate.location": certificate]
-        guard let found = try? TLSSettings({ files[$0] }).identities().first else {
-            throw TLSError("\(certificate) and its key \(key) are needed: name the key by --authority-key FILE")
-        }
-        authority = found
+    /// - Parameter authorityKey: nil if the key is in the folder.
+    init(_ files: PrivateFolder, authorityKey: String? = nil) throws {
+        self.files = files
+        authority = try CertificateAuthority(Self.authorityName, in: files, keyPath: authorityKey)
     }
 
+    /// Where `martlet secure` has this folder.
     static func path(in data: String) -> String { "\(data)/security" }
 
     /// Why a broker must not start: a log directory has this folder, and the settings would leave its data open.
@@ -49,68 +40,89 @@ package struct SecurityFolder {
         }
     }
 
-    /// The path of a file in the folder.
-    package subscript(name: String) -> String { "\(path)/\(name)" }
+    // MARK: Brokers
 
-    func has(_ name: String) -> Bool { access(self[name], F_OK) == 0 }
-
-    func write(_ name: String, _ text: String) throws { try SecurityFolder.write(text, to: self[name]) }
-
-    /// Writes a new key and its certificate, for two years, into one file, so that both change at once.
-    func issue(_ file: String, to name: String, isOrganization: Bool = false, hosts: [String]) throws {
-        let identity = try authority.issue(to: name, isOrganization: isOrganization, hosts: hosts, days: 730)
-        try write(file, identity.chainPEM + identity.keyPEM)
+    func issueBrokerCertificate(for host: String, into folder: PrivateFolder) throws {
+        try folder.copy([Self.authorityCertificate], from: files)
+        try folder.write(authority.issue(to: "broker", host: host), to: Self.brokerCertificate)
     }
 
-    /// Counts from 1. The folders of the brokers cannot be counted: they may have been moved to their machines.
-    func takeNodeID() throws -> Int {
-        let id = ((try? readText(self["last-node-id"])).flatMap { Int($0.prefix(while: \.isNumber)) } ?? 0) + 1
-        try write("last-node-id", "\(id)\n")
-        return id
+    /// Clients log in by SCRAM over TLS, brokers by their certificates, and nobody may do what no ACL allows.
+    ///
+    /// - Parameter keys: the folder in which the running broker finds its certificates.
+    func brokerSettings(nodeID: Int, listeners: SecuredListeners, data: String, keys: PrivateFolder) throws
+        -> SettingsText
+    {
+        SettingsText(
+            """
+            node.id=\(nodeID)
+            log.dirs=\(data)
+            listeners=\(listeners.bound)
+            advertised.listeners=\(listeners.advertised)
+            listener.security.protocol.map=CLIENTS:SASL_SSL,BROKERS:SSL
+            inter.broker.listener.name=BROKERS
+            ssl.keystore.location=\(keys[Self.brokerCertificate])
+            ssl.truststore.location=\(keys[Self.authorityCertificate])
+            listener.name.brokers.ssl.client.auth=required
+            sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256,PLAIN
+            authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+            \(try files.read(Self.userSettings))
+            """)
+    }
+
+    // MARK: Clients
+
+    func makeFirstUser(_ user: String, brokers: [SecuredListeners]) throws {
+        let password = makeSecret()
+        try files.write(password + "\n", to: Self.password)
+        try writeClientSettings(user: user, brokers: brokers)
+        let credentials = NamedCredential.text(user: user, password: password) { .secureRandom(count: $0) }
+        try files.write(
+            "super.users=User:\(user);User:CN=broker\nmartlet.sasl.initial.credentials=\(credentials)\n",
+            to: Self.userSettings)
     }
 
     /// Java and librdkafka each get a file, since librdkafka refuses Java's keys.
-    func makeFirstUser(_ user: String, at broker: HostPort) throws {
-        let password = SecurityFolder.secret()
-        let common = "bootstrap.servers=\(broker)\nsecurity.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512"
-        try write(
-            "client.properties",
+    func writeClientSettings(user: String, brokers: [SecuredListeners]) throws {
+        let password = try readPassword(files[Self.password])
+        let common = """
+            bootstrap.servers=\(brokers.map { "\($0.clients)" }.joined(separator: ","))
+            security.protocol=SASL_SSL
+            sasl.mechanism=SCRAM-SHA-512
             """
+        let java = """
             \(common)
             sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
             username="\(user)" password="\(password)";
             ssl.truststore.type=PEM
-            ssl.truststore.location=\(self["authority.pem"])
+            ssl.truststore.location=\(files[Self.authorityCertificate])
 
-            """)
-        try write(
-            "librdkafka.properties",
             """
+        let librdkafka = """
             \(common)
             sasl.username=\(user)
             sasl.password=\(password)
-            ssl.ca.location=\(self["authority.pem"])
+            ssl.ca.location=\(files[Self.authorityCertificate])
 
-            """)
-        let credentials = NamedCredential.text(user: user, password: password) { .secureRandom(count: $0) }
-        try write(
-            SecurityFolder.users,
-            "super.users=User:\(user);User:CN=broker\nmartlet.sasl.initial.credentials=\(credentials)\n")
+            """
+        try files.write(java, to: Self.clientSettings)
+        try files.write(librdkafka, to: Self.librdkafkaSettings)
     }
 
-    /// 160 random bits, as digits and letters.
-    static func secret() -> String { [UInt8].secureRandom(count: 32).map { String($0 % 32, radix: 32) }.joined() }
+    /// Writes the settings of a client that logs in as a broker does. They work when no password does.
+    ///
+    /// - Parameter keys: the folder of one of the brokers.
+    func writeRescueSettings(brokers: [SecuredListeners], keys: PrivateFolder) throws {
+        let text = """
+            bootstrap.servers=\(brokers.map { "\($0.interBroker)" }.joined(separator: ","))
+            security.protocol=SSL
+            ssl.keystore.location=\(keys[Self.brokerCertificate])
+            ssl.truststore.location=\(files[Self.authorityCertificate])
 
-    /// Replaces the file as a whole, since a running broker may read it.
-    private static func write(_ text: String, to path: String) throws {
-        let mask = umask(0o077)
-        defer { umask(mask) }
-        let files = RealFileSystem()
-        let draft = "\(path).\(secret())"
-        try files.createDirectory("/" + path.split(separator: "/").dropLast().joined(separator: "/"))
-        let file = try files.open(draft, .replace)
-        try file.writeAll(Array(text.utf8), at: 0)
-        try file.sync()
-        try files.rename(draft, to: path)
+            """
+        try files.write(text, to: "rescue.properties")
     }
 }
+
+/// 160 random bits, as digits and letters.
+func makeSecret() -> String { [UInt8].secureRandom(count: 32).map { String($0 % 32, radix: 32) }.joined() }

@@ -16,6 +16,7 @@ struct ClusterOpening {
     private let context: BrokerContext
     private let settings: ClusterSettings
     private let store: ClusterStore
+    private let loop: EventLoop
     /// If true, an etcd without this cluster fails the start, which must write nothing there.
     private let hasFollowedBefore: Bool
 
@@ -24,6 +25,7 @@ struct ClusterOpening {
     ) throws(StartupError) {
         self.context = context
         self.settings = settings
+        self.loop = loop
         do {
             let files = context.directories.map { NewestEntryFile(in: $0.path, context.partitions.fileSystem) }
             // A directory that was missing in the last run has an older entry.
@@ -39,6 +41,33 @@ struct ClusterOpening {
     }
 
     func run(_ completion: @escaping Completion) {
+        if settings.createsCluster || hasFollowedBefore { return open(completion) }
+        waitForCluster { open(completion) }
+    }
+
+    private func waitForCluster(loggedReasons: Set<String> = [], completion: @escaping () -> Void) {
+        ClusterFounding(store.etcd, prefix: store.prefix).readClusterID { result in
+            let reason: String
+            switch result {
+            case .success(.some): return completion()
+            case .success(.none):
+                reason =
+                    "'martlet cluster finish' founds a new cluster, and a recovery or a restore brings back a lost one"
+            case .failure(.noResponse): reason = "etcd does not respond"
+            case .failure(let error): reason = "\(error)"
+            }
+            if !loggedReasons.contains(reason) {
+                Logger(label: "cluster").warning(
+                    "the broker waits until etcd has its cluster",
+                    metadata: ["cluster": "\(store.name)", "reason": "\(reason)"])
+            }
+            loop.schedule(after: .milliseconds(500)) {
+                waitForCluster(loggedReasons: loggedReasons.union([reason]), completion: completion)
+            }
+        }
+    }
+
+    private func open(_ completion: @escaping Completion) {
         var random = ProcessRandomNumberGenerator()
         let known = context.formattedClusterID
         let candidate = known ?? UUID.random(using: &random).description

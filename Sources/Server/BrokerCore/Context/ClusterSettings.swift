@@ -15,6 +15,7 @@ package struct ClusterSettings: Sendable {
     /// The address as it was written.
     package let store: String
     package let compactsHistory: Bool
+    package let createsCluster: Bool
     package let makeClient: EtcdClientMaker
 
     /// Parses the store's address, and reads its files.
@@ -32,6 +33,7 @@ package struct ClusterSettings: Sendable {
         }
         self.store = store.address
         compactsHistory = store.compactsHistory
+        createsCluster = store.createsCluster
         var settings = EtcdGateway.Settings(address: address)
         if let user = store.user, let file = store.passwordFile {
             let text = try ClusterSettings.read(file, of: "password.file", from: fileSystem)

@@ -24,7 +24,7 @@ struct ClusterCommand: ParsableCommand {
                 ClusterCancelCommand.self,
                 ClusterRemoveCommand.self, ClusterSetFeaturesCommand.self,
                 ClusterGrowCommand.self, ClusterShrinkCommand.self, ClusterExportCommand.self,
-                ClusterRecoverCommand.self,
+                ClusterRecoverCommand.self, ClusterInitCommand.self, ClusterFinishCommand.self,
             ], defaultSubcommand: ClusterDescribeCommand.self, seeAlso: ["martlet topic describe", "martlet doctor"])
     }
 }

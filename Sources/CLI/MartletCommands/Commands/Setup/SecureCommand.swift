@@ -1,9 +1,7 @@
 import MartletArgumentParsing
 import MartletCommandSession
-import MartletEtcdGateway
 import MartletOfflineTools
 import MartletPlainText
-import MartletTLS
 import MartletTextFormats
 
 struct SecureCommand: ParsableCommand {
@@ -16,13 +14,13 @@ struct SecureCommand: ParsableCommand {
                 certificate and the settings of one broker: clients log in by SCRAM over TLS, brokers by their \
                 certificates, and nobody may do what no ACL allows. For a broker that has its settings already, only \
                 the certificates are renewed, and it takes them while it runs. Everything is written to DIR/security.
+
+                For a new cluster, use 'martlet cluster init'.
                 """,
             examples: [
                 Example("a secured broker on this machine", "martlet secure --data ./data"),
-                Example(
-                    "a broker of a cluster",
-                    "martlet secure --data ./data --broker b1.example --etcd etcds://e1.example/shop"),
-            ], seeAlso: ["martlet server", "martlet doctor"])
+                Example("one for clients on other machines", "martlet secure --data ./data --broker b1.example"),
+            ], seeAlso: ["martlet server", "martlet cluster init", "martlet doctor"])
     }
 
     @Option(valueName: "DIR", kind: .directory, help: "The directory for the broker's data.")
@@ -35,11 +33,10 @@ struct SecureCommand: ParsableCommand {
     var interBrokerPort = 9093
     @Option(valueName: "NAME", help: "The name of the first user.")
     var user = "admin"
-    @Option(valueName: "ADDRESS", help: "The etcd of the broker's cluster: etcds://HOST:PORT,HOST:PORT/NAME.")
-    var etcd: String?
     @Option(valueName: "FILE", kind: .file, help: "Where the authority's key is. (default: DIR/security/authority.key)")
     var authorityKey: String?
     @OptionGroup var output: OutputOptions
+    @OptionGroup(title: "The etcd with which a secured broker grows to a cluster") var etcd: ExistingEtcdOptions
 
     func validate() throws {
         // These go into settings and into command lines without quotes.
@@ -53,21 +50,18 @@ struct SecureCommand: ParsableCommand {
         guard port != interBrokerPort, [port, interBrokerPort].allSatisfy((1...65_535).contains) else {
             throw ValidationError("--port and --inter-broker-port must be different, and from 1 to 65535")
         }
-        if let etcd, (try? EtcdAddress(etcd))?.usesTLS != true {
-            throw ValidationError("--etcd \(etcd) is not etcds://HOST:PORT,HOST:PORT/NAME")
-        }
     }
 
     func run() throws {
+        let listeners = SecuredListeners(host: broker, port: UInt16(port), interBrokerPort: UInt16(interBrokerPort))
         let secured = SecuredBroker(
-            data: data, broker: broker, port: port, interBrokerPort: interBrokerPort, user: user, etcd: etcd,
-            authorityKey: authorityKey)
-        let (instructions, serverConfig, commandConfig) = try secured.prepare()
+            data: data, listeners: listeners, user: user, etcd: try etcd.read(), authorityKey: authorityKey)
+        let instructions = try secured.prepare()
         try Terminal.current().write(
             output.choose(
                 instructions, result: "secured",
                 [
-                    "serverConfig": .string(serverConfig), "commandConfig": .string(commandConfig),
+                    "serverConfig": .string(secured.serverConfig), "commandConfig": .string(secured.commandConfig),
                     "instructions": .string(instructions),
                 ]))
     }

@@ -1,0 +1,77 @@
+import MartletBytes
+import MartletEtcdGateway
+import MartletRuntime
+
+extension ClusterDirectory {
+    /// Founds the cluster if it has never existed, and takes the permission to form a new etcd out of the folders.
+    ///
+    /// - Parameters:
+    ///   - timeout: how long to wait for a majority of etcd.
+    ///   - onWait: gets what the command is waiting for.
+    /// - Throws: if etcd has lost the cluster.
+    package func finishSetup(timeout: Interval, onWait: (String) -> Void) throws {
+        let etcd = try etcdAccess.makeAdmin()
+        if (try? etcd.checkAccess()) == nil { onWait("no majority of \(etcdAccess.store) responds") }
+        do {
+            try retry(for: timeout, etcd.checkAccess)
+        } catch {
+            throw SetupError(
+                "\(error). Install each machine's folder first. This machine has to reach \(etcdAccess.store), "
+                    + "and 'journalctl -u martlet-etcd' there says why etcd does not run")
+        }
+        if inventory.clusterID == nil {
+            var random = SystemRandomNumberGenerator()
+            try etcd.foundCluster(id: UUID.random(using: &random).description)
+        }
+        guard let clusterID = try etcd.clusterID() else {
+            throw SetupError(
+                "etcd does not have the metadata of \(name). Bring it back with 'martlet cluster recover', "
+                    + "or from the backup with 'martlet remote restore'")
+        }
+        inventory.clusterID = clusterID
+        // This also takes back a reset that turned out not to be needed.
+        if inventory.existingEtcd == nil { inventory.etcdToken = try runningEtcdToken() }
+        inventory.isEtcdNew = false
+        try save()
+    }
+
+    /// Writes folders that give the machines a new, empty etcd.
+    ///
+    /// - Throws: if etcd is somebody else's, or brokers still use it.
+    package func resetEtcd() throws {
+        try checkThatEtcdIsOwn()
+        try etcdAccess.makeAdmin().checkThatNoBrokerUsesIt()
+        inventory.renewEtcdToken()
+        try save()
+    }
+
+    /// Frees the space of etcd's history, one member at a time, and lets a full etcd accept writes again.
+    ///
+    /// - Parameter report: gets each host when it is done.
+    package func defragmentEtcd(report: (String) throws -> Void) throws {
+        try checkThatEtcdIsOwn()
+        let etcd = try etcdAccess.makeAdmin()
+        let members = inventory.etcdMachines.map { etcd.only($0.etcdEndpoint) }
+        // A member does not respond meanwhile, so the majority needs both others.
+        for member in members { try member.checkAccess() }
+        try etcd.compact()
+        for (host, member) in zip(etcdHosts, members) {
+            try member.defragment()
+            try report(host)
+        }
+        try etcd.disarmSpaceAlarms()
+    }
+
+    /// The token of the etcd that has a majority.
+    func runningEtcdToken() throws -> String {
+        let names = try etcdAccess.makeAdmin().membersOfMajority().map(\.name)
+        guard let name = names.first(where: { !$0.isEmpty }) else { throw SetupError("etcd names no member") }
+        return ClusterInventory.etcdToken(inMemberName: name)
+    }
+
+    private func checkThatEtcdIsOwn() throws {
+        guard let store = inventory.existingEtcd else { return }
+        throw SetupError(
+            "\(store) was not installed by Martlet, and may have other data: its administrator has to do this")
+    }
+}

@@ -1,0 +1,324 @@
+"""The commands of PRODUCTION.md and RECOVERY.md, on machines with systemd, while a producer and a consumer run."""
+
+import json
+import subprocess
+import sys
+from collections import Counter
+
+import pytest
+
+from testkit import object_stores
+from testkit.pages import shell_blocks
+from testkit.paths import TESTS
+from testkit.selection import need
+from testkit.systemd_machines import HOSTS, Workstation
+from testkit.waiting import wait_until
+
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
+
+M1, M2, M3, M4, M5 = HOSTS
+FIRST_HOSTS = [M1, M2, M3]
+INIT = f"martlet cluster init production {M1} {M2} {M3}"
+FINISH = "martlet cluster finish production"
+
+
+def documented(page, heading):
+    blocks = shell_blocks(f"docs/operate/{page}.md", f"\n## {heading}\n")
+    assert blocks
+    return blocks
+
+
+def install(host, options=""):
+    return f"scp -r production/{host} root@{host}:; ssh root@{host} martlet machine install {host} {options}"
+
+
+class Load:
+    def __init__(self, workstation, first):
+        self.log = workstation.folder / f"load-{first}.log"
+        settings = workstation.home / "production/librdkafka.properties"
+        command = [*workstation.prefix, sys.executable, "-m", "testkit.numbered_load", settings, str(first)]
+        with open(self.log, "w") as output:
+            self.process = subprocess.Popen(command, cwd=TESTS, stdout=output)
+
+    def numbers(self, event):
+        complete_lines = self.log.read_text().split("\n")[:-1]
+        return {int(line.split()[1]) for line in complete_lines if line.startswith(event)}
+
+    def wait_for_progress(self):
+        """Waits until the next numbers are acknowledged without a gap, so all partitions take writes."""
+        newest = max(wait_until(lambda: self.numbers("acknowledged"), 120))
+        following = set(range(newest, newest + 100))
+        wait_until(lambda: following <= self.numbers("acknowledged"), 120, what="writes", interval=0.3)
+
+    def stop(self):
+        self.process.kill()
+        self.process.wait()
+
+
+class Production:
+    """The cluster of PRODUCTION.md under load."""
+
+    def __init__(self, workstation, bucket):
+        self.workstation = workstation
+        self.machines = workstation.machines
+        self.run = workstation.run
+        self.refusal = workstation.refusal
+        credentials = workstation.home / ".aws/credentials"
+        credentials.parent.mkdir()
+        keys = f"aws_access_key_id={object_stores.ACCESS_KEY}\naws_secret_access_key={object_stores.SECRET}"
+        credentials.write_text(f"[default]\n{keys}\n")
+        init, *rest = documented("PRODUCTION", "Set it up")
+        options = f"--endpoint {bucket.endpoint} --bucket-credentials {credentials} --set martlet.shards=3"
+        self.init = f"{init.strip()} {options}"
+        print(self.run("\n".join([self.init, *rest])))
+        # The numbers of earlier loads that must still be there.
+        self.kept = set()
+        self.load = Load(workstation, first=0)
+
+    def follow(self, page, heading):
+        print(self.run("\n".join(documented(page, heading))))
+
+    def count(self, after):
+        """Each acknowledged record is in the topic once, and the consumer has got it."""
+        self.load.wait_for_progress()
+        acknowledged = self.load.numbers("acknowledged")
+        stored = Counter(map(int, self.run("martlet consume orders --from beginning --until-end 2>/dev/null").split()))
+        assert (acknowledged | self.kept) - set(stored) == set()
+        assert set(stored.values()) == {1}
+        assert self.load.numbers("failed") == set()
+        wait_until(lambda: acknowledged <= self.load.numbers("consumed"), 120, what="the consumer", interval=0.3)
+        print(f"COUNTED after {after}: {len(acknowledged | self.kept)} acknowledged, {len(stored)} stored")
+
+    def process_ids(self):
+        show = ["systemctl", "show", "--property=MainPID", "--value", "martlet", "martlet-etcd"]
+        return {(host, pid) for host in FIRST_HOSTS for pid in self.machines[host].output(*show).split()}
+
+    def served_certificates(self):
+        return {
+            self.run(f"(openssl s_client -connect {host}:{port} 2>/dev/null || true) | openssl x509 -noout -serial")
+            for host in FIRST_HOSTS
+            for port in (9092, 9093, 9094, 9095, 9644)
+        }
+
+    def lose_etcd(self, hosts):
+        for host in hosts:
+            self.run(f"ssh root@{host} 'systemctl stop martlet-etcd; rm -r /var/lib/martlet-etcd'")
+
+    def lose_machines(self, hosts):
+        for host in hosts:
+            self.machines[host].destroy()
+        for host in hosts:
+            self.machines[host].create()
+
+    def lose_everything(self):
+        self.kept |= self.load.numbers("acknowledged")
+        self.run("martlet remote checkpoint")
+        self.lose_machines(FIRST_HOSTS)
+        self.load.stop()
+
+
+@pytest.fixture(params=["Debian's etcd", "etcd 3.6"])
+def workstation(request, tmp_path, monkeypatch):
+    if request.param == "Debian's etcd":
+        monkeypatch.delenv("SERVERS_HOME", raising=False)
+    else:
+        need("SERVERS_HOME")
+    with Workstation(tmp_path) as workstation:
+        yield workstation
+
+
+@pytest.fixture
+def production(workstation, tmp_path):
+    with object_stores.SeaweedFS(need("SEAWEEDFS"), tmp_path, host=workstation.network.address) as bucket:
+        production = Production(workstation, bucket)
+        try:
+            production.count("the set-up")
+            yield production
+        finally:
+            production.load.stop()
+
+
+def rolling_restart(production):
+    before = production.process_ids()
+    production.follow("PRODUCTION", "Restart the machines")
+    assert not before & production.process_ids()
+
+
+def renewed_certificates(production):
+    processes = production.process_ids()
+    before = production.served_certificates()
+    production.follow("PRODUCTION", "Renew the certificates")
+    wait_until(lambda: not before & production.served_certificates(), what="new certificates on all ports", interval=1)
+    assert production.process_ids() == processes
+
+
+def lost_disk(production):
+    production.run(f"ssh root@{M2} 'mkdir /lost; mv /var/lib/martlet/* /var/lib/martlet-etcd/* /lost'")
+    production.follow("RECOVERY", "A disk is lost")
+    production.run(f"martlet cluster can-stop {M1} --wait")
+
+
+def etcd_without_a_majority(production):
+    production.run(f"ssh root@{M1} systemctl stop martlet-etcd")
+    assert "etcd" in production.refusal(f"martlet cluster can-stop {M2}")
+    production.run(f"ssh root@{M2} systemctl stop martlet-etcd")
+    for host in FIRST_HOSTS:
+        assert "etcd" in production.refusal(f"martlet cluster can-stop {host}")
+    production.load.wait_for_progress()
+    production.follow("RECOVERY", "etcd has no majority")
+
+
+def full_etcd(production):
+    files = "--cacert production/etcd-authority.pem --cert production/etcd.pem"
+    curl = f"curl --silent --fail {files} https://{M1}:9094/v3/maintenance"
+    member = json.loads(production.run(f"{curl}/status --data '{{}}'"))["header"]["member_id"]
+    alarm = json.dumps({"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": member})
+    production.run(f"{curl}/alarm --data '{alarm}'")
+    assert "no space" in production.refusal("martlet topic create too-much --timeout 10s")
+    production.follow("RECOVERY", "etcd is full")
+
+
+def lost_etcd(production):
+    assert "brokers use" in production.refusal("martlet etcd reset production")
+    production.lose_etcd(FIRST_HOSTS)
+    production.load.wait_for_progress()
+    assert "martlet etcd reset" in production.refusal(install(M1, "--timeout 1s"))
+    production.follow("RECOVERY", "etcd is lost")
+
+
+def lost_etcd_and_stopped_brokers(production):
+    production.lose_etcd([M1, M2])
+    for host in FIRST_HOSTS:
+        production.machines[host].kill()
+    for host in FIRST_HOSTS:
+        production.machines[host].boot()
+    production.follow("RECOVERY", "etcd is lost, and no broker runs")
+
+
+def deleted_topic(production):
+    production.run("martlet topic create invoices --partitions 3; seq 1000 | martlet produce invoices")
+    production.run("martlet consume invoices --group billing --from beginning --until-end")
+    production.run("seq 1001 1100 | martlet produce invoices; martlet remote checkpoint")
+    read = "martlet consume invoices --from beginning --until-end --json | sort"
+    before = production.run(read)
+    production.run("martlet topic delete invoices --yes")
+    production.follow("RECOVERY", "A topic was deleted")
+    assert production.run(read) == before
+    rest = production.run("martlet consume invoices --group billing --from beginning --until-end 2>/dev/null")
+    assert sorted(map(int, rest.split())) == list(range(1001, 1101))
+
+
+def everything_lost(production):
+    production.lose_everything()
+    production.follow("RECOVERY", "Everything is lost")
+    production.load = Load(production.workstation, first=10_000_000)
+
+
+def added_and_removed_machine(production):
+    production.machines[M4].create()
+    production.follow("PRODUCTION", "Add a machine")
+    assert production.run(f"ssh root@{M4} ls /var/lib/martlet").count("orders-") > 0
+    production.follow("PRODUCTION", "Remove a machine")
+    assert M4 not in production.run("martlet cluster brokers; cat production/client.properties")
+
+
+def lost_machine(production):
+    production.machines[M3].destroy()
+    production.load.wait_for_progress()
+    production.refusal(f"martlet cluster can-stop {M1}")
+    production.machines[M5].create()
+    production.follow("RECOVERY", "A machine is lost")
+    # The cluster now depends on the new machine's broker and member.
+    production.run(f"martlet cluster can-stop {M1} --wait")
+    production.machines[M1].kill()
+
+
+DRILLS = [
+    rolling_restart,
+    renewed_certificates,
+    lost_disk,
+    etcd_without_a_majority,
+    full_etcd,
+    lost_etcd,
+    lost_etcd_and_stopped_brokers,
+    deleted_topic,
+    everything_lost,
+    added_and_removed_machine,
+    lost_machine,
+]
+
+
+def test_one_cluster_survives_all_drills(production):
+    for number, drill in enumerate(DRILLS):
+        drill(production)
+        production.count(drill.__name__)
+        # The metadata can change again.
+        change = f"martlet config set --topic orders retention.ms={10 + number}d"
+        wait_until(lambda change=change: production.workstation.attempt(change).returncode == 0, what=change)
+
+
+def test_the_operators_directory_is_lost_with_everything_else(production):
+    production.lose_everything()
+    production.run("rm -r production")
+    (commands,) = documented("RECOVERY", "Everything is lost")
+    (set_password,) = documented("RECOVERY", "Nobody can log in")
+    commands = commands.replace("martlet etcd reset production", production.init)
+    print(production.run(commands.replace(FINISH, set_password + FINISH)))
+    production.load = Load(production.workstation, first=10_000_000)
+    production.count("the restore")
+
+
+def test_two_new_machines_found_no_second_cluster(production):
+    production.lose_machines([M2, M3])
+    assert "no majority" in production.refusal(install(M2, "--timeout 1s"))
+    production.run("; ".join(["martlet etcd reset production", *map(install, [M2, M3, M1])]))
+    assert "martlet cluster recover" in production.refusal(FINISH)
+    print(production.run(f"martlet cluster recover --from 1; {FINISH}"))
+    production.count("the loss of two machines")
+
+
+def test_mistakes_and_interruptions_of_the_set_up(workstation):
+    run, refusal = workstation.run, workstation.refusal
+    run(f"{INIT}; cp -a production first-copy")
+    wrong_machine = f"scp -r production/{M1} root@{M2}:; ssh root@{M2} martlet machine install {M1}"
+    assert "no address of this machine" in refusal(wrong_machine)
+    run(f"ssh root@{M1} systemctl start martlet")
+    assert "a broker runs on this machine" in refusal(install(M1))
+    run(f"ssh root@{M1} systemctl stop martlet")
+    assert "has data" in refusal(install(M1))
+    run(f"ssh root@{M1} mv /var/lib/martlet /var/lib/earlier")
+    assert "Copy the folder again" in refusal(
+        f"ssh root@{M1} 'truncate -s 700 {M1}/etcd-member.pem; martlet machine install {M1}'"
+    )
+    run(install(M1, "--dry-run"))
+    assert run(f"ssh root@{M1} ls /etc/martlet") == "server.properties\n"
+    assert "Install each machine's folder" in refusal(f"{FINISH} --timeout 1s")
+
+    def install_with_kills(host):
+        run(f"scp -r production/{host} root@{host}:")
+        for seconds in (0.05, 0.1, 0.2, 0.4, 0.6, 0.9, 1.3, 2):
+            workstation.attempt(f"ssh root@{host} timeout -s KILL {seconds} martlet machine install {host}")
+        run(install(host))
+
+    for host in FIRST_HOSTS:
+        install_with_kills(host)
+    for port in (9094, 9095):
+        curl = f"ssh root@{M2} curl --silent --fail --cacert {M2}/etcd-authority.pem https://{M1}:{port}/version"
+        assert "etcdserver" in run(f"{curl} --cert {M2}/etcd-member.pem")
+        assert workstation.attempt(curl).returncode != 0
+        assert workstation.attempt(f"{curl} --cert {M2}/broker.pem").returncode != 0
+    run(
+        f"{FINISH}; {FINISH}; martlet profile use production; martlet topic create kept; echo one | martlet produce kept"
+    )
+
+    run(f"ssh root@{M3} 'systemctl stop martlet martlet-etcd; rm -r /var/lib/martlet*'")
+    install_with_kills(M3)
+    run(f"{FINISH}; martlet cluster can-stop {M1} --wait")
+    assert "is older" in refusal(install(M3).replace("production", "first-copy"))
+    run(INIT.replace("production", "second"))
+    assert "from another directory" in refusal(install(M3).replace("production", "second"))
+    run(f"ssh root@{M1} 'echo log.retention.ms=-1 >> /etc/martlet/server.properties'")
+    assert "was edited on this machine" in refusal(install(M1))
+    workstation.machines[M4].create()
+    assert "still runs" in refusal(f"martlet machine replace production {M2} {M4}; {install(M4)}")
+    assert run("martlet consume kept --from beginning --until-end 2>/dev/null") == "one\n"
