@@ -174,8 +174,12 @@ extension InFlightRecords {
         if deferralRules.isOrdered, let key = record.key {
             let fitsBudget = keyBytes < maximumKeyBytes || keys.isExemptFromBudget(entry, wall: admission.wall)
             guard fitsBudget, keys.hasRoom(for: key) else { return false }
-            keys.append(entry, to: key)
-            admitNextRecordsOfKeys(&admission)
+            if keys.beginTurnIfFree(of: entry, in: key) {
+                admit(entry, into: &admission)
+            } else {
+                keys.append(entry, to: key)
+                admitNextRecordsOfKeys(&admission)
+            }
             return true
         }
         if case .at(let due) = entry.time {

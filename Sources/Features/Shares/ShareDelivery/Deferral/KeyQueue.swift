@@ -40,7 +40,8 @@ struct KeyQueue: Equatable, Sendable {
     /// The offsets of finished records that an operator wants to be delivered again, in ascending order. They go before the waiting ones.
     var redeliveries: [Int64] = []
 
-    init() {}
+    /// Makes the queue of a key whose only record has its turn.
+    init(current offset: Int64) { current = offset }
 
     /// Makes the queue of a key that returns from the `ScheduledKeys`.
     init(_ scheduled: [ScheduledRecord]) {

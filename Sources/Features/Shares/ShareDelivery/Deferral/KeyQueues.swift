@@ -119,7 +119,7 @@ struct KeyQueues {
     /// Whether a record can join this key now.
     func hasRoom(for key: KeyHash) -> Bool {
         guard queues.count < Self.maximumCount, !scheduled.isFull else { return false }
-        return queues[key] != nil || !scheduled.isScanning
+        return !scheduled.isScanning || queues[key] != nil
     }
 
     /// Whether a record may join its key although the budget is full: it is due, and few keys have a current record.
@@ -127,6 +127,18 @@ struct KeyQueues {
         let guaranteedKeysInFlight = 16
         if let record = entry.scheduled, !isDue(record, wall: wall) { return false }
         return keysByOffset.count < guaranteedKeysInFlight
+    }
+
+    /// Gives a record that the group has just reached the turn in a key that `hasRoom`, unless it may have to wait.
+    ///
+    /// Most records of a busy queue find their key free. `append` and `popNext` would have the same result at several times the cost.
+    ///
+    /// - Returns: whether the record is now the current one of its key.
+    mutating func beginTurnIfFree(of entry: KeyQueue.Entry, in key: KeyHash) -> Bool {
+        guard entry.scheduled == nil, !queues.keys.contains(key), !scheduled.hasRecords(of: key) else { return false }
+        queues[key] = KeyQueue(current: entry.offset)
+        keysByOffset[entry.offset] = key
+        return true
     }
 
     /// Adds a record that the group has just reached to a key that `hasRoom`.
@@ -246,7 +258,10 @@ struct KeyQueues {
         guard !keysByOffset.isEmpty else { return }
         for offset in offsets {
             guard let key = keysByOffset.removeValue(forKey: offset) else { continue }
-            queues[key]?.current = nil
+            guard var queue = queues.removeValue(forKey: key) else { continue }
+            queue.current = nil
+            if queue.isEmpty { continue }
+            queues[key] = queue
             candidates.append(key)
         }
     }

@@ -57,6 +57,9 @@ struct ScheduledKeys {
     var isFull: Bool { count >= Self.maximumCount }
     var isScanning: Bool { unscanned != nil }
 
+    /// Whether the key waits here. That is not known during the scan.
+    func hasRecords(of key: KeyHash) -> Bool { records[key] != nil }
+
     /// Whether this record of a key without a `KeyQueue` waits here.
     func contains(_ record: ScheduledRecord) -> Bool {
         guard let first else { return false }
