@@ -43,6 +43,21 @@ public struct DeadLetters: Sendable {
         var headers: [RecordHeader]
     }
 
+    /// What some batches of the log have of the dead records.
+    private struct Originals {
+        /// By offset.
+        var contents: [Int64: Content] = [:]
+        /// The offsets of the batches that are damaged or malformed.
+        var unreadable: [Range<Int64>] = []
+        /// Nothing was looked at from this offset on.
+        var end: Int64
+
+        /// Whether it is certain that the log has no record at an offset.
+        func lacksRecord(at offset: Int64) -> Bool {
+            offset < end && contents[offset] == nil && !unreadable.contains { $0.contains(offset) }
+        }
+    }
+
     private static let maximumLetters = 1_000
     private static let largestCopy = 32 << 20
     /// An upper bound for the bytes that a batch of one letter has beside the copy and the names of the group and the
@@ -84,25 +99,23 @@ public struct DeadLetters: Sendable {
     /// Encodes as many of the letters as fit into one batch.
     ///
     /// - Parameters:
-    ///   - originals: batches from `firstOffset` on. Without any, no letter has a copy.
+    ///   - batches: those of the log from `firstOffset` on. Without any, no letter has a copy.
     ///   - end: no letter is made for this offset or a later one, except the first.
-    public func batch(from originals: [UInt8], below end: Int64, limits: Limits, timestamp: Int64) -> Batch {
-        var contents: [Int64: Content] = [:]
-        var compactedOffsets: [Int64] = []
-        var end = end
-        if !originals.isEmpty {
-            let read = originals.withUnsafeBytes { self.contents(in: $0, limits: limits) }
-            contents = read.contents
-            end = min(end, read.end)
-            compactedOffsets = letters.map(\.offset).filter { $0 < end && contents[$0] == nil }
-        }
+    ///   - isCompacted: whether compaction may have removed records. Otherwise a missing one is lost, and gets a letter.
+    public func batch(from batches: [UInt8], below end: Int64, isCompacted: Bool, limits: Limits, timestamp: Int64)
+        -> Batch
+    {
+        let originals = batches.withUnsafeBytes { readOriginals(in: $0, limits: limits) }
+        let end = batches.isEmpty ? end : min(end, originals.end)
+        let missingOffsets = letters.map(\.offset).filter { $0 < end && originals.lacksRecord(at: $0) }
+        let compactedOffsets = isCompacted ? missingOffsets : []
         var options = BatchBuilder.Options()
         options.sizeLimit = limits.batch
         var builder = BatchBuilder(options)
         var offsets: [Int64] = []
         for (offset, range) in letters where offset == firstOffset || offset < end {
             if compactedOffsets.contains(offset) { continue }
-            let content = contents[offset] ?? unknownContent
+            let content = originals.contents[offset] ?? unknownContent
             let headers = content.headers + headers(of: offset, in: range)
             let fits = builder.append(timestamp: timestamp, key: content.key, value: content.value, headers: headers)
             guard fits else { break }
@@ -127,45 +140,45 @@ public struct DeadLetters: Sendable {
         return headers
     }
 
-    /// Returns the contents of the letters by offset, and the offset up to which it has looked. Below that, a letter without
-    /// content is one whose record the log does not have.
-    private func contents(in bytes: UnsafeRawBufferPointer, limits: Limits) -> (contents: [Int64: Content], end: Int64)
-    {
+    /// Reads the dead records, until their copies fill a batch.
+    private func readOriginals(in bytes: UnsafeRawBufferPointer, limits: Limits) -> Originals {
         let deadOffsets = Set(letters.map(\.offset))
         let largestRecord = limits.copy - Self.overhead - group.text.utf8.count - source.topic.utf8.count
         let scratch = CodecScratch()
-        var contents: [Int64: Content] = [:]
+        var originals = Originals(end: firstOffset)
         var batches = RecordBatches(bytes)
-        var end = firstOffset
         var copiedBytes = 0
         while copiedBytes <= limits.batch, let batch = try? batches.next() {
-            end = batch.header.nextOffset
-            let deadInBatch = deadOffsets.filter { batch.header.baseOffset <= $0 && $0 < end }
-            guard !deadInBatch.isEmpty else { continue }
-            let unpacked = batch.header.attributes.compression.flatMap { codec in
-                try? scratch.decompress(batch.storedRecords, codec, limit: 8 * Self.largestCopy)
-            }
-            let hasGaps = batch.header.recordCount <= batch.header.lastOffsetDelta
-            if unpacked == nil || !hasGaps {
-                for offset in deadInBatch { contents[offset] = unknownContent }
-            }
-            guard let unpacked else { continue }
-            var records = RecordIterator(unpacked, count: batch.header.recordCount)
-            while let record = try? records.next() {
-                let offset = batch.header.offset(of: record)
-                guard deadOffsets.contains(offset) else { continue }
-                if copiedBytes > limits.batch { return (contents, offset) }
-                let size = (record.key?.count ?? 0) + (record.value?.count ?? 0) + record.headers.byteCount
-                let timestamp = batch.header.timestamp(of: record)
-                if size <= largestRecord {
-                    contents[offset] = copy(of: record, timestamp: timestamp)
-                    copiedBytes += size
-                } else {
-                    contents[offset] = reference(to: record, timestamp: timestamp)
+            let header = batch.header
+            let offsets = min(header.baseOffset, header.nextOffset)..<header.nextOffset
+            originals.end = offsets.upperBound
+            guard deadOffsets.contains(where: offsets.contains) else { continue }
+            do {
+                guard let codec = header.attributes.compression else { throw DecodeError.invalidNumber }
+                let unpacked = try scratch.decompress(batch.storedRecords, codec, limit: 8 * Self.largestCopy)
+                var records = RecordIterator(unpacked, count: header.recordCount)
+                while let record = try records.next() {
+                    let offset = header.offset(of: record)
+                    guard deadOffsets.contains(offset) else { continue }
+                    guard copiedBytes <= limits.batch else {
+                        originals.end = offset
+                        return originals
+                    }
+                    let size = (record.key?.count ?? 0) + (record.value?.count ?? 0) + record.headers.byteCount
+                    let timestamp = header.timestamp(of: record)
+                    if size <= largestRecord {
+                        originals.contents[offset] = copy(of: record, timestamp: timestamp)
+                        copiedBytes += size
+                    } else {
+                        originals.contents[offset] = reference(to: record, timestamp: timestamp)
+                    }
                 }
+                if !batch.isChecksumValid { originals.unreadable.append(offsets) }
+            } catch {
+                originals.unreadable.append(offsets)
             }
         }
-        return (contents, end)
+        return originals
     }
 
     private func copy(of record: RecordView, timestamp: Int64) -> Content {

@@ -163,10 +163,16 @@ private struct DeadLetterAttempt {
             copiesRecords: partition.rules.copiesRecords, maxMessageBytes: largestBatch,
             segmentBytes: entry.configuration.segmentBytes, requestBytes: environment.settings.maximumRequestBytes)
         let lacksOriginals = originals.isEmpty && letters.firstOffset < partition.hosted.log.logStartOffset
+        // `Log.isCompacted` also holds for a log whose gaps have other causes.
+        let log = partition.hosted.log
+        let isCompacted = log.configuration.cleanupPolicy.contains(.compact) || letters.firstOffset < log.compactedEnd
         let timestamp = environment.loop.wallTime.timestamp
         environment.loop.run(
             on: environment.writer.pool,
-            job: { [letters] in letters.batch(from: originals, below: end, limits: limits, timestamp: timestamp) }
+            job: { [letters] in
+                letters.batch(
+                    from: originals, below: end, isCompacted: isCompacted, limits: limits, timestamp: timestamp)
+            }
         ) { batch in
             partition.changeRecords { records in
                 for offset in batch.compactedOffsets { records.skipCompacted(offset) }

@@ -7,7 +7,8 @@ import MartletTestSupport
 import Testing
 
 struct DeadLettersTests {
-    private func letterSize(valueBytes: Int, limits: DeadLetters.Limits) throws -> Int {
+    /// The letter of a rejected record at offset 0.
+    private func firstLetter() throws -> DeadLetters {
         let rules = ShareRules()
         var records = InFlightRecords(startingAt: 0)
         let contenders = ShareContenders<Int>()
@@ -19,12 +20,44 @@ struct DeadLettersTests {
             of: [.init(first: 0, last: 0, types: [AcknowledgeType.reject.rawValue])], mayRenew: false,
             isSessionless: false)
         try records.acknowledge(runs, by: "a", now: 0, rules: rules)
-        var original = BatchBuilder()
-        _ = original.append(timestamp: 1, key: nil, value: [UInt8](repeating: 0, count: valueBytes), headers: [])
         let source = TopicPartition(topic: String(repeating: "t", count: 249), partition: .max)
-        let letters = try #require(
+        return try #require(
             DeadLetters(records, group: "workers", source: source, topicID: .zero, originTimestamp: .max))
-        return letters.batch(from: original.finish().all.bytes, below: 1, limits: limits, timestamp: 2).bytes.count
+    }
+
+    private func original(valueBytes: Int = 1) -> [UInt8] {
+        var builder = BatchBuilder()
+        _ = builder.append(timestamp: 1, key: nil, value: [UInt8](repeating: 0, count: valueBytes), headers: [])
+        return builder.finish().all.bytes
+    }
+
+    private func letterSize(valueBytes: Int, limits: DeadLetters.Limits) throws -> Int {
+        let log = original(valueBytes: valueBytes)
+        return try firstLetter().batch(from: log, below: 1, isCompacted: false, limits: limits, timestamp: 2).bytes
+            .count
+    }
+
+    private func letters(from log: [UInt8], isCompacted: Bool) throws -> DeadLetters.Batch {
+        let limits = DeadLetters.Limits(
+            copiesRecords: true, maxMessageBytes: .max, segmentBytes: .max, requestBytes: .max)
+        return try firstLetter().batch(from: log, below: 2, isCompacted: isCompacted, limits: limits, timestamp: 2)
+    }
+
+    @Test func aMissingRecordGetsALetterUnlessItsLogIsCompacted() throws {
+        let lastByteOfBaseOffset = 7
+        var log = original()
+        log[lastByteOfBaseOffset] = 1
+        #expect(try letters(from: log, isCompacted: false).offsets == [0])
+        #expect(try letters(from: log, isCompacted: true).compactedOffsets == [0])
+    }
+
+    @Test func aRecordInAMalformedBatchWithGapsGetsALetter() throws {
+        let lastByteOfLastOffsetDelta = 26
+        let lengthOfFirstRecord = 61
+        var log = original()
+        log[lastByteOfLastOffsetDelta] = 1
+        log[lengthOfFirstRecord] = 126
+        #expect(try letters(from: log, isCompacted: true).offsets == [0])
     }
 
     @Test func theReasonsOfWorkersOutlastARestart() throws {
