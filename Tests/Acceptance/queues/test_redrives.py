@@ -100,6 +100,32 @@ def test_a_job_that_was_accepted_after_a_reset_is_not_sent(broker, queue):
     assert send(broker) == 0
 
 
+def test_a_job_that_was_accepted_between_two_resets_is_not_sent(broker, queue):
+    queue.add(range(3))
+    reject(queue, 3)
+    reset(queue, 1)
+    acknowledge(broker, accept=take(broker, 1))
+    reset(queue, 3)
+    broker.restart_after_kill()
+    reset(queue, 3)
+    assert send(broker) == 2
+    assert numbers(sent_back(broker)) == [0, 2]
+
+
+@pytest.mark.parametrize("accepted", [True, False])
+def test_a_job_that_is_deleted_after_a_reset_is_sent_unless_it_was_accepted(broker, queue, accepted):
+    queue.add([0])
+    reject(queue, 1)
+    reset(queue, 0)
+    if accepted:
+        acknowledge(broker, accept=take(broker, 1))
+    queue.call("topic", "trim", "jobs", "--before-offset", "1", "--yes")
+    queue.add([1])
+    acknowledge(broker, accept=take(broker, 1))
+    reset(queue, 2)
+    assert send(broker) == (0 if accepted else 1)
+
+
 def test_a_letter_stays_open_if_a_reset_is_taken_back(broker, queue):
     queue.add([0])
     reject(queue, 1)

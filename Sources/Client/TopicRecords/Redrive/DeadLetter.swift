@@ -36,6 +36,8 @@ struct DeadLetter {
         /// Nothing was read there.
         case unseen
         case found
+        /// The log in which the job has died begins after it now.
+        case deleted
         /// The topic was made anew, or its log was truncated and has grown again.
         case replaced
     }
@@ -156,6 +158,11 @@ struct DeadLetter {
     /// Returns those of the letter's own headers that have one of these names.
     func headers(named names: [DeadLetterHeader]) -> [RecordHeader] {
         names.compactMap { name in facts[name].map { RecordHeader(key: name.rawValue, value: Array($0.utf8)) } }
+    }
+
+    /// Notes where the log of `source` begins now.
+    mutating func noteLogStart(_ startOffset: Int64, topicID: UUID) {
+        if sourceOffset < startOffset, identity.first == "\(topicID)" { original = .deleted }
     }
 
     /// Takes the record that is at `sourceOffset` now for the job, if it is the one that died.

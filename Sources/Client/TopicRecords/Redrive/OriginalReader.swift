@@ -1,9 +1,7 @@
 import MartletAdminCore
 import MartletBytes
 import MartletKafkaClientCore
-import MartletKafkaConnections
 import MartletKafkaProtocol
-import MartletRuntime
 
 /// Reads the originals of the dead letters that need them. Each such letter becomes undecided or failed.
 final class OriginalReader {
@@ -15,7 +13,6 @@ final class OriginalReader {
     private let client: Client
     private let completion: ([DeadLetter]) -> Void
     private var logs = OffsetRanges()
-    private var reader: RangeReader?
 
     /// - Parameter cluster: describes the topics of the letters.
     init(
@@ -37,12 +34,21 @@ final class OriginalReader {
         guard logs[first.source] == nil else { return read(near: first) }
         client.bounds(of: [first.source]) { [self] result in
             switch result {
-            case .success(let bounds): logs[first.source] = bounds[first.source] ?? 0..<0
+            case .success(let bounds): note(log: bounds[first.source] ?? 0..<0, of: first.source)
             case .failure(let error): resolve(as: .failed(error)) { $0.source == first.source }
             }
             readNext()
         }
     }
+
+    private func note(log offsets: Range<Int64>, of partition: TopicPartition) {
+        logs[partition] = offsets
+        for index in letters.indices where letters[index].source == partition {
+            letters[index].noteLogStart(offsets.lowerBound, topicID: topicID(of: partition))
+        }
+    }
+
+    private func topicID(of partition: TopicPartition) -> UUID { cluster.topics[partition.topic]?.id ?? .zero }
 
     private func read(near first: DeadLetter) {
         func isNear(_ letter: DeadLetter) -> Bool {
@@ -51,19 +57,14 @@ final class OriginalReader {
         }
         let indices = Dictionary(grouping: letters.indices.filter { isNear(letters[$0]) }) { letters[$0].sourceOffset }
         let offsets = first.sourceOffset..<(indices.keys.max() ?? first.sourceOffset) + 1
-        let topicID = cluster.topics[first.source.topic]?.id ?? .zero
-        let timer = client.loop.schedule(after: client.configuration.callTimeout) { [self] in reader?.stop() }
-        reader = RangeReader(
-            [first.source: .unverified(offsets)], client: client, isolationLevel: .readUncommitted, fetchBytes: 64 << 10
-        ) { [self] record, _ in
+        let topicID = topicID(of: first.source)
+        client.readRecords(at: offsets, of: first.source) { [self] record in
             for index in indices[record.offset] ?? [] { letters[index].adopt(original: record, topicID: topicID) }
-            return true
         } completion: { [self] result in
-            client.loop.cancel(timer)
-            let isComplete = reader.take()?.rest.isEmpty ?? false
             switch result {
-            case .success where isComplete: resolve(as: .undecided, where: isNear)
-            case .success: resolve(as: .failed(.stalled(first.source))) { $0.source == first.source }
+            case .success: resolve(as: .undecided, where: isNear)
+            case .failure(let error) where error.code == .timedOut:
+                resolve(as: .failed(error)) { $0.source == first.source }
             case .failure(let error) where error.code == .broker(.corruptMessage):
                 // The records behind the damage may be whole. The next read begins at the next open letter.
                 resolve(as: .failed(error)) { $0.source == first.source && $0.sourceOffset == first.sourceOffset }

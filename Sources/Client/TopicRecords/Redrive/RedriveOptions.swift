@@ -61,9 +61,15 @@ struct RedrivenGroup {
     var blocksKeys: Bool { blockingOffsets != nil }
     var progressGroup: String { redriveProgressGroup(of: name) }
 
-    /// Whether the group was reset to the job's offset, or to an earlier one, after the job had died.
+    /// Whether the group's last reset was to the job's offset, or to an earlier one, and came after the job had died.
     func wasResetToJob(of letter: DeadLetter) -> Bool {
         guard let details = positions[letter.source]?.details, let then = letter.originTimestamp else { return false }
         return then < details.originTimestamp && details.originOffset <= letter.sourceOffset
+    }
+
+    /// The passes that began after the job had died, and in which the group has finished its offset.
+    func laterPasses(overJobOf letter: DeadLetter) -> [ShareProgress.Pass] {
+        guard let details = positions[letter.source]?.details, let then = letter.originTimestamp else { return [] }
+        return details.passes.filter { then < $0.originTimestamp && $0.offsets.contains(letter.sourceOffset) }
     }
 }

@@ -116,7 +116,8 @@ final class RedriveStep {
         guard options.selects(letter) else { return true }
         if isJudgedByCopy(letter) { letter.state = conditions.judge(letter) }
         if case .mismatched = letter.state { return true }
-        let needsOriginal = prefersInPlace || conditions.needOriginal || group.wasResetToJob(of: letter)
+        let mayHaveReturned = group.wasResetToJob(of: letter) || !group.laterPasses(overJobOf: letter).isEmpty
+        let needsOriginal = prefersInPlace || conditions.needOriginal || mayHaveReturned
         if letter.isUndecided, needsOriginal { letter.state = .needsOriginal }
         bytes += letter.hasCopy ? record.size + 100 * record.headers.count : Self.assumedOriginalBytes
         letters.append(letter)
@@ -177,14 +178,18 @@ final class RedriveStep {
         }
     }
 
-    /// Returns nil unless a reset has brought the letter's job back to the group, which needs the original in its log.
+    /// Returns nil unless a reset has brought the letter's job back to the group.
     ///
     /// The letter stays open until the group has passed the job, since another reset or retention may take the job away again.
     private func stateAfterReset(of letter: DeadLetter) -> DeadLetter.State? {
-        guard !options.includesSent, group.wasResetToJob(of: letter), letter.original == .found,
-            let position = group.positions[letter.source]
-        else { return nil }
-        return letter.sourceOffset < position.start ? .superseded : .resolved
+        guard !options.includesSent else { return nil }
+        let passes = group.laterPasses(overJobOf: letter)
+        switch letter.original {
+        case .found where !passes.isEmpty: return .superseded
+        case .found: return group.wasResetToJob(of: letter) ? .resolved : nil
+        case .deleted: return passes.allSatisfy(\.mayHaveGaps) ? nil : .superseded
+        case .unseen, .replaced: return nil
+        }
     }
 
     private func plan(for letter: DeadLetter, in cluster: ClusterMetadata) -> DeadLetter.State {

@@ -1,6 +1,7 @@
 import MartletAuthorization
 import MartletBrokerCore
 import MartletBytes
+import MartletConfiguration
 import MartletController
 import MartletGroupCoordinator
 import MartletKafkaMessages
@@ -102,13 +103,13 @@ struct DescribeShareGroupOffsetsHandler {
             let key = TopicIDPartition(topicID: topicID, partition: partition)
             let position = SharePartitionValue(startingAt: stored.nextOffset, logHistory: stored.effectiveLogHistory)
             router.send(.describe, group: Name(group), partition: key, payload: position.payload) { result in
-                rows.put(makeRow(partition: partition, stored: stored, leader: result), at: index)
+                rows.put(makeRow(for: key, stored: stored, leader: result), at: index)
             }
         }
     }
 
     /// Combines the coordinator's state with the leader's response. Without a leader the lag is not known.
-    private func makeRow(partition: Int32, stored: SharePartitionValue, leader: ShareStateResult) -> Row {
+    private func makeRow(for key: TopicIDPartition, stored: SharePartitionValue, leader: ShareStateResult) -> Row {
         // The leader's state is the newer one, unless a reset or another leader has ended its claim.
         var state = stored
         var isLive = false
@@ -116,7 +117,7 @@ struct DescribeShareGroupOffsetsHandler {
             state = loaded
             isLive = true
         }
-        var row = Row(partitionIndex: partition, startOffset: state.startOffset, leaderEpoch: stored.leaderEpoch)
+        var row = Row(partitionIndex: key.partition, startOffset: state.startOffset, leaderEpoch: stored.leaderEpoch)
 
         // If the leader has not loaded the state yet, the row shows what the leader will make of it.
         let hasDiverged = leader.divergingOffset >= 0
@@ -139,6 +140,7 @@ struct DescribeShareGroupOffsetsHandler {
             retryCount: state.retryCount, archivingCount: state.archivingCount, deadCount: state.deadCount,
             rewoundCount: state.rewoundCount, deletedCount: state.deletedCount, originOffset: origin.offset,
             originTimestamp: origin.timestamp)
+        details.passes = describePasses(in: state, ofTopic: key.topicID)
         details.deferral = describeDeferral(in: state, wall: wall)
         if isLive {
             details.deliveryProblem = leader.deliveryProblem
@@ -151,6 +153,16 @@ struct DescribeShareGroupOffsetsHandler {
         }
         row.details = details
         return row
+    }
+
+    private func describePasses(in state: SharePartitionValue, ofTopic id: UUID) -> [Response.Pass] {
+        // A group does not count the records that compaction has removed.
+        let isCompacted = context.topics[id]?.configuration.cleanupPolicy.contains(.compact) ?? true
+        return state.passes.map {
+            Response.Pass(
+                originTimestamp: $0.originTimestamp, startOffset: $0.startOffset, endOffset: $0.endOffset,
+                mayHaveGaps: $0.mayHaveGaps || isCompacted)
+        }
     }
 
     /// Returns nil if no record is deferred.
