@@ -7,6 +7,7 @@ import re
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 
 from testkit import cli, clients, group_protocol, groups, http_api, queues, transactions, wire
 from testkit.clusters import Cluster
@@ -364,6 +365,25 @@ def test_the_number_of_groups_with_settings_is_bounded(broker):
     assert configure_groups(broker, ["new"]) == [0]
 
 
+@pytest.mark.nightly
+def test_a_user_leaves_room_for_the_settings_of_others(secured):
+    def configure(user, names, operation=AlterConfigOpType.SET):
+        admin = AdminClient(secured.client("SASL_PLAINTEXT", user))
+        entry = ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=operation)
+        resources = [ConfigResource(ConfigResource.Type.GROUP, name, incremental_configs=[entry]) for name in names]
+        errors = [future.exception() for future in admin.incremental_alter_configs(resources).values()]
+        return {error.args[0].code() if error else 0 for error in errors}
+
+    assert flood(lambda batch: configure("eve", [f"app-{batch}-{number}" for number in range(1_000)])) == 75
+    secured.restart_after_kill()
+    assert configure("eve", ["another"]) == {POLICY_VIOLATION}
+    assert configure("ann", ["billing"]) == {0}
+    (finding,) = refusals(secured.run("doctor", "--json"))
+    assert "User:eve" in finding["what"] and "settings of groups" in finding["what"]
+    assert configure("ann", ["app-0-0", "app-0-1"], AlterConfigOpType.DELETE) == {0}
+    assert configure("eve", ["another"]) == {0}
+
+
 def add_reminders(broker, topic, count):
     """Writes reminders for different keys, and behind them a job that is due."""
     clients.create_topic(broker, topic, 1)
@@ -460,6 +480,23 @@ def test_ordered_queues_keep_their_keys_and_go_on_beyond_the_budget(secured):
     finished = []
     wait_until(lambda: finished.extend(finish_jobs(secured, "ann", "jobs", "jobs")) or len(finished) >= len(values))
     assert sorted(finished) == values
+
+
+@pytest.mark.nightly
+def test_the_caches_of_queues_stay_near_their_budget_and_all_jobs_come(secured):
+    budget = 1_000_000
+    set_budget(secured, budget)
+    clients.create_topic(secured, "jobs", 1)
+    values = [f"job-{number:05}" for number in range(10_000)]
+    http_api.send(Producer(plain(secured)), "jobs", [{"value": value} for value in values])
+    for group in (f"eve-{number}" for number in range(10)):
+        make_ordered(secured, group)
+        finished = wait_for_value(lambda group=group: finish_jobs(secured, "eve", group, "jobs"), bool)
+    assert budget / 2 < used(secured, "caches") < 1.5 * budget
+    wait_until(lambda: finished.extend(finish_jobs(secured, "eve", group, "jobs")) or len(finished) >= len(values))
+    assert sorted(finished) == values
+    secured.call("topic", "delete", "jobs", "--yes")
+    wait_until(lambda: used(secured, "caches") == 0)
 
 
 def test_a_user_leaves_share_sessions_to_others(tmp_path):

@@ -26,6 +26,21 @@ extension InFlightRecords {
         return keys.queues.count * bytesPerQueue + scheduledCount * bytesPerScheduledRecord
     }
 
+    /// An estimate of the caches' memory in bytes. Its cost grows with the number of keys.
+    public var cacheBytes: Int {
+        // A scan's memory is freed only when its last record is reached.
+        let ofScan = (unreached?.records.endIndex ?? 0) * MemoryLayout<ScannedRecord>.stride
+        let ofKeys = keys.cachedCount * MemoryLayout<KeyQueue.Entry>.stride
+        let ofSchedule = schedule.cachedCount * MemoryLayout<ScheduledRecord>.stride
+        return ofScan + ofKeys + ofSchedule
+    }
+
+    /// Sets the size up to which the caches are filled from now on.
+    public mutating func limitCaches(to size: CacheSize) {
+        keys.cacheSize = size
+        schedule.cacheSize = size
+    }
+
     /// Whether new records wait while the keys have reached `maximumKeyBytes`.
     public var isStoppedByBudget: Bool { unreached != nil && deferralRules.isOrdered && keyBytes >= maximumKeyBytes }
 
@@ -88,6 +103,7 @@ extension InFlightRecords {
         switch purpose {
         case .newRecords:
             precondition(scan.offsets.lowerBound <= nextOffset, "no record is passed over unseen")
+            scan.truncate(toRecords: keys.cacheSize.unreachedRecords)
             if deferralRules.needsScan { unreached = scan }
         case .waitingRecords:
             missing = keys.apply(scan)

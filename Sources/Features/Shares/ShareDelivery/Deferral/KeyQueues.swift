@@ -23,6 +23,7 @@ struct KeyQueues {
     /// The keys divide about so many places in memory between them, for their first waiting records.
     private static let cacheBudget = 128 << 10
 
+    var cacheSize = CacheSize.full
     private(set) var queues: [KeyHash: KeyQueue] = [:]
     private(set) var scheduled: ScheduledKeys
     private(set) var delayHistory = DelayHistory()
@@ -90,9 +91,12 @@ struct KeyQueues {
 
     private var isOrdered: Bool { unorderedOffsets.last?.upperBound != .max }
 
+    /// How many waiting records the queues have in memory.
+    var cachedCount: Int { queues.values.reduce(0) { $0 + $1.cached.count } }
+
     private var cacheLimit: Int {
         guard !Threshold.shareDeferral.isSmall else { return 2 }
-        return min(Self.cacheBudget / max(queues.count, 1), 1_024)
+        return min(Self.cacheBudget / max(queues.count, 1), cacheSize.recordsOfKey)
     }
 
     /// Takes changed settings. The waiting records keep their times. Without an order they no longer wait for the current records of

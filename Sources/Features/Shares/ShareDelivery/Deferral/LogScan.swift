@@ -95,6 +95,14 @@ public struct LogScan: Equatable, Sendable {
         return records[index].key
     }
 
+    /// Ends the scan after at most so many records.
+    mutating func truncate(toRecords count: Int) {
+        guard let firstDropped = records.dropFirst(count).first else { return }
+        offsets = offsets.lowerBound..<firstDropped.offset
+        // The copy frees the memory of the others.
+        records = ArraySlice(Array(records.prefix(count)))
+    }
+
     private var isFull: Bool { records.count >= Self.maximumRecords }
 
     private mutating func extend(to end: Int64) { offsets = offsets.lowerBound..<end }

@@ -8,6 +8,7 @@ import MartletClocks
 /// the offsets into spans, and each `ScheduleSpan` stores only up to which time its records have left the schedule.
 /// `wall` is in milliseconds since 1970.
 struct Schedule: Equatable, Sendable {
+    var cacheSize = CacheSize.full
     /// In the order of their offsets.
     private var spans: [ScheduleSpan] = []
     /// Whether the last span may grow. It may only while the group has judged all records behind it by its rules.
@@ -26,6 +27,8 @@ struct Schedule: Equatable, Sendable {
     /// No scheduled record has a lower offset.
     var startOffset: Int64? { spans.first?.offsets.lowerBound }
     var count: Int64 { spans.indices.reduce(0) { $0 + spans[$1].count } }
+    /// How many records the spans have in memory.
+    var cachedCount: Int { spans.indices.reduce(0) { $0 + spans[$1].cachedCount } }
 
     /// How many records are not due yet. While due records wait in large numbers, it may be a little too high.
     func count(dueAfter wall: WallTime) -> Int64 {
@@ -95,7 +98,7 @@ struct Schedule: Equatable, Sendable {
     mutating func finishAdding() {
         guard isAdding else { return }
         isAdding = false
-        spans[spans.count - 1].sort()
+        spans[spans.count - 1].sort(cacheSize: cacheSize)
         summarizeSpans()
     }
 
@@ -127,7 +130,9 @@ struct Schedule: Equatable, Sendable {
     /// The offset at which the most urgent span has to be scanned, of those that lie in `readable`.
     func nextScanOffset(in readable: Range<Int64>, wall: WallTime) -> Int64? {
         guard isRescanning || mayHaveRecords(dueBy: wall + ScheduleSpan.scanLead) else { return nil }
-        let candidates = spans.lazy.filter { $0.needsScan(wall: wall) && readable.contains($0.scanOffset) }
+        let candidates = spans.lazy.filter {
+            $0.needsScan(wall: wall, cacheSize: cacheSize) && readable.contains($0.scanOffset)
+        }
         return candidates.min { $0.nextDueTime < $1.nextDueTime }?.scanOffset
     }
 
@@ -136,7 +141,7 @@ struct Schedule: Equatable, Sendable {
     /// - Returns: how many scheduled records have turned out to be missing from the log.
     mutating func apply(_ scan: LogScan) -> Int64 {
         guard let index = spans.firstIndex(where: { $0.scanOffset == scan.offsets.lowerBound }) else { return 0 }
-        let missing = spans[index].apply(scan)
+        let missing = spans[index].apply(scan, cacheSize: cacheSize)
         removeSpanIfEmpty(at: index)
         summarizeSpans()
         return missing

@@ -79,6 +79,7 @@ struct ScheduleSpan: Equatable, Sendable {
     }
 
     var isEmpty: Bool { cached.records.isEmpty && cached.horizon == nil }
+    var cachedCount: Int { cached.records.count + (rescan?.found.records.count ?? 0) }
     /// The earliest record, if it is in memory.
     var first: ScheduledRecord? { cached.records.first }
     /// No record is due before this time.
@@ -101,9 +102,9 @@ struct ScheduleSpan: Equatable, Sendable {
     private func hasUncachedRecords(dueBy wall: WallTime) -> Bool { (cached.horizon?.due ?? .distantFuture) <= wall }
 
     /// With an eighth of the offsets in memory, a span is scanned about 16 times before it is empty.
-    private var cacheLimit: Int {
+    private func cacheLimit(for size: CacheSize) -> Int {
         guard !Threshold.shareDeferral.isSmall else { return 4 }
-        return Int(min(max(offsets.length / 8, 8 << 10), 64 << 10))
+        return min(Int(max(offsets.length / 8, 8 << 10)), size.recordsOfSpan)
     }
 
     // MARK: Adding and removing
@@ -116,7 +117,7 @@ struct ScheduleSpan: Equatable, Sendable {
         dueTimes?.add(record.due)
     }
 
-    mutating func sort() { cached.sort(keeping: cacheLimit) }
+    mutating func sort(cacheSize: CacheSize) { cached.sort(keeping: cacheLimit(for: cacheSize)) }
 
     mutating func removeFirst() {
         guard let record = cached.popFirst() else { preconditionFailure("only a record in memory can be due") }
@@ -143,10 +144,10 @@ struct ScheduleSpan: Equatable, Sendable {
 
     var isRescanning: Bool { rescan != nil }
 
-    func needsScan(wall: WallTime) -> Bool {
+    func needsScan(wall: WallTime, cacheSize: CacheSize) -> Bool {
         guard !isRescanning else { return true }
         guard let horizon = cached.horizon else { return false }
-        return cached.records.count <= cacheLimit / 2 && horizon.due <= wall + Self.scanLead
+        return cached.records.count <= cacheLimit(for: cacheSize) / 2 && horizon.due <= wall + Self.scanLead
     }
 
     /// Begins a scan, although the next records may be known.
@@ -155,7 +156,7 @@ struct ScheduleSpan: Equatable, Sendable {
     /// Takes the next part of the span's scan, which begins at `scanOffset`.
     ///
     /// - Returns: how many records have turned out to be missing from the log.
-    mutating func apply(_ scan: LogScan) -> Int64 {
+    mutating func apply(_ scan: LogScan, cacheSize: CacheSize) -> Int64 {
         var progress = rescan.take() ?? Rescan(position: offsets.lowerBound)
         for scanned in scan.records.prefix(while: { $0.offset < offsets.upperBound }) {
             guard let record = scheduledRecord(for: scanned) else { continue }
@@ -164,7 +165,7 @@ struct ScheduleSpan: Equatable, Sendable {
             progress.count += 1
             if progress.firstOffset == nil { progress.firstOffset = record.offset }
         }
-        progress.found.sort(keeping: cacheLimit)
+        progress.found.sort(keeping: cacheLimit(for: cacheSize))
         progress.position = scan.offsets.upperBound
         guard progress.position >= offsets.upperBound else {
             rescan = progress

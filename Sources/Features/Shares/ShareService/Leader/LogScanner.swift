@@ -44,7 +44,9 @@ final class LogScanner {
 
     private func read(_ offsets: Range<Int64>, of partition: SharePartition) {
         guard !partition.isClosed else { return }
-        partition.scan(offsets) { [self] outcome in
+        let keepsFewRecords = purpose == .newRecords && partition.cacheSize == .reduced
+        let maxBytes = keepsFewRecords ? SharePartition.scanBytes / 16 : SharePartition.scanBytes
+        partition.scan(offsets, maxBytes: maxBytes) { [self] outcome in
             switch outcome {
             case .scanned(let scan): finish(scan, in: partition)
             case .outdated: finish(nil, in: partition)
@@ -58,9 +60,8 @@ final class LogScanner {
     private func finish(_ scan: LogScan?, in partition: SharePartition) {
         state = .idle
         if scan != nil, !avoidsBucket { problem = nil }
-        partition.changeRecords { records in
-            if let scan { records.apply(scan, for: purpose) }
-        }
+        guard let scan else { return partition.changeRecords { _ in } }
+        partition.apply(scan, for: purpose)
     }
 
     private func fail(at offset: Int64, with error: ErrorCode, in partition: SharePartition) {
@@ -98,16 +99,18 @@ extension SharePartition {
         case failed(ErrorCode)
     }
 
-    private static var scanBytes: Int { Threshold.shareDeferral.isSmall ? 256 : 512 << 10 }
+    static var scanBytes: Int { Threshold.shareDeferral.isSmall ? 256 : 512 << 10 }
 
     /// Scans the first of the offsets, which must not be empty. It may complete before it returns.
-    func scan(_ offsets: Range<Int64>, completion: @escaping (ScanOutcome) -> Void) {
+    func scan(
+        _ offsets: Range<Int64>, maxBytes: Int = SharePartition.scanBytes, completion: @escaping (ScanOutcome) -> Void
+    ) {
         let deleted = offsets.clamped(to: 0..<hosted.log.logStartOffset)
         guard deleted.isEmpty else { return completion(.scanned(LogScan(ofEmpty: deleted))) }
         // The group may have changed to committed records, so that an empty read would prove nothing.
         guard offsets.upperBound <= readableEnd else { return completion(.outdated) }
 
-        readBatches(from: offsets.lowerBound, maxBytes: Self.scanBytes, readsCommitted: rules.readsCommitted) {
+        readBatches(from: offsets.lowerBound, maxBytes: maxBytes, readsCommitted: rules.readsCommitted) {
             [self] outcome in
             switch outcome {
             case .success(let read) where read.isDownloading: completion(.downloading)

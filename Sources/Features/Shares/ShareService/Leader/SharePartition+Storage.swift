@@ -115,7 +115,11 @@ extension SharePartition {
         if let lastWorker { proposed.owner = StateOwner(lastWorker.principal).fingerprint }
         environment.router.claim(hosted.key, of: group, proposing: proposed, creating: creation) { [self] result in
             let claimed = result.state
-            if let claimed { keyAccounting.assign(to: StateOwner(fingerprint: claimed.owner)) }
+            if let claimed {
+                let owner = StateOwner(fingerprint: claimed.owner)
+                keyMemory.assign(to: owner)
+                cacheMemory.assign(to: owner)
+            }
             let effects = storage.claimEnded(
                 with: claimed, error: result.errorCode, log: leaderLog, now: now, wall: wall)
             perform(effects)

@@ -37,7 +37,8 @@ final class SharePartition: PartitionSubscriber {
     /// The deliveries, while `storage` is in the state `claimed`.
     private(set) var records: InFlightRecords?
     var storage = Storage()
-    var keyAccounting: KeyAccounting
+    var keyMemory: MemoryAccount
+    var cacheMemory: MemoryAccount
     var subscriberIndex = 0
     /// How many fetches of workers without a session have come.
     private(set) var sessionlessFetchCount = 0
@@ -63,7 +64,8 @@ final class SharePartition: PartitionSubscriber {
         self.opener = opener
         self.environment = environment
         rules = environment.settings.rules(of: group)
-        keyAccounting = KeyAccounting(budget: environment.view.context.budgets.queues)
+        keyMemory = MemoryAccount(budget: environment.view.context.budgets.queues)
+        cacheMemory = MemoryAccount(budget: environment.view.context.budgets.caches)
         hosted.replica.consumers.subscribe(self)
     }
 
@@ -236,6 +238,20 @@ final class SharePartition: PartitionSubscriber {
         changeRecords { $0.release(heldBy: member.id, mayStillWork: mayStillWork, now: now, rules: rules) }
     }
 
+    /// Gives the records a scan, of which they keep as much as the budget for caches allows.
+    func apply(_ scan: LogScan, for purpose: LogScan.Purpose) {
+        let size = cacheSize
+        changeRecords { records in
+            records.limitCaches(to: size)
+            records.apply(scan, for: purpose)
+        }
+        countCaches()
+    }
+
+    var cacheSize: CacheSize { cacheMemory.hasRoomToDouble ? .full : .reduced }
+
+    private func countCaches() { cacheMemory.resize(to: records?.cacheBytes ?? 0) }
+
     /// Changes the records, if they are loaded, and acts on the change.
     func changeRecords(_ change: (inout InFlightRecords) -> Void) {
         guard records != nil else { return }
@@ -248,7 +264,7 @@ final class SharePartition: PartitionSubscriber {
         // They are moved out and back, since a second reference would make the change copy all ranges.
         guard var changed = records.take() else { return }
         change(&changed)
-        keyAccounting.resize(to: changed.keyBytes)
+        keyMemory.resize(to: changed.keyBytes)
         records = consume changed
     }
 
@@ -276,7 +292,7 @@ final class SharePartition: PartitionSubscriber {
         let deferralRules = deferralRules
         changeRecordsQuietly { records in
             records.adopt(deferralRules)
-            if deferralRules.isOrdered { records.maximumKeyBytes = keyAccounting.maximumBytes }
+            if deferralRules.isOrdered { records.maximumKeyBytes = keyMemory.maximumBytes }
             records.noteCompaction(below: hosted.log.cleanedOffset)
             var hasFinishedRecords = true
             while hasFinishedRecords {
@@ -366,7 +382,8 @@ final class SharePartition: PartitionSubscriber {
 
     func endDeliveries() {
         records = nil
-        keyAccounting.resize(to: 0)
+        keyMemory.resize(to: 0)
+        cacheMemory.resize(to: 0)
         hosted.replica.consumers.unsubscribe(self)
         if let timer = timer.take() { environment.loop.cancel(timer.token) }
         wakeAllFetches()
@@ -397,6 +414,7 @@ final class SharePartition: PartitionSubscriber {
         if awaitsDownload || records?.hasDeferredRecords == true || records?.isStoppedByBudget == true {
             changeRecords { $0.refreshReports(wall: wall) }
         }
+        countCaches()
         expireWaiters()
         contenders.removeSilentMembers(now: now)
         // The remaining members may hold more locks now.
