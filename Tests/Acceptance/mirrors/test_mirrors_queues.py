@@ -64,13 +64,17 @@ def test_a_queue_whose_first_worker_has_not_come_is_mirrored(source, target):
     assert numbers(take(target, 3)) == [0, 1, 2]
 
 
-@nightly
-def test_the_position_follows_the_source_back_after_a_restart(source, target):
+def mirror_finished_jobs(source, target):
     call(source, *CREATE)
     add(source, range(3))
     acknowledge(source, accept=take(source, 3))
     mirrors.create(source, target, "*")
     wait_until(lambda: start_offsets(target) == [3])
+
+
+@nightly
+def test_the_position_follows_the_source_back_after_a_restart(source, target):
+    mirror_finished_jobs(source, target)
     target.stop()
     call(source, "group", "reset-offsets", "workers", "--all-topics", "--to-offset", "1", "--execute")
     target.start()
@@ -180,3 +184,44 @@ def test_a_selected_queue_brings_the_progress_of_its_redrives(source, target):
     mirrors.create(source, target, "*", "--group", "workers")
     mirrors.promote(target)
     assert "would send 0 records" in call(target, "group", "redrive", "workers")
+
+
+@nightly
+def test_the_jobs_of_a_deleted_position_come_again_after_the_promotion(source, target):
+    mirror_finished_jobs(source, target)
+    target.stop()
+    call(source, "group", "delete-offsets", "workers", "--topic", "jobs", "--yes")
+    target.start()
+    mirrors.promote(target)
+    assert start_offsets(target) == []
+    assert numbers(take(target, 3)) == [0, 1, 2]
+
+
+@nightly
+def test_a_position_outlasts_its_topic_at_the_source(source, target):
+    mirror_finished_jobs(source, target)
+    call(source, "topic", "delete", "jobs", "--yes")
+    # The second change arrives after a whole round without the topic.
+    for backoff in ("12345", "12346"):
+        call(source, "config", "set", "--group", "workers", f"martlet.share.retry.backoff.ms={backoff}")
+        wait_until(lambda backoff=backoff: backoff in settings(target))
+    assert start_offsets(target) == [3]
+
+
+@nightly
+def test_the_status_names_a_missing_dead_letter_topic(source, target):
+    call(source, *CREATE)
+    mirrors.create(source, target, "jobs")
+    assert "mirror or create dlq.jobs" in call(target, "mirror", "status", "m")
+
+
+@nightly
+def test_a_delay_that_was_lowered_between_two_rounds_is_mirrored(source, target):
+    call(source, *CREATE, "--config", "martlet.share.delay.ms=1d")
+    mirrors.create(source, target, "*")
+    target.stop()
+    for delay in (0, 1_000):
+        call(source, "config", "set", "--group", "workers", f"martlet.share.delay.ms={delay}")
+    target.start()
+    mirrors.promote(target)
+    assert settings(target) == settings(source)

@@ -251,6 +251,13 @@ def test_a_delayed_job_holds_up_only_its_key(broker, queue):
     assert numbers(take(broker, 1)) == [1]
 
 
+@pytest.mark.parametrize("setting", ["martlet.share.delay.ms", "martlet.share.delay.max.ms"])
+def test_a_delay_cannot_be_lowered_even_under_the_name_of_a_mirror(broker, queue, setting):
+    queue.set(f"{setting}={HOUR}", "martlet.share.mirror=m")
+    refused = run(broker, "config", "set", "--group", "workers", f"{setting}=1000", status=1)
+    assert f"{setting} cannot be lowered" in refused.stderr
+
+
 def test_a_scheduled_job_keeps_its_time_when_the_longest_delay_is_lowered(broker, queue):
     queue.set(ORDERED, DELAYS)
     add(queue, (0, "ann", now_ms() + HOUR), (1, "bob"))

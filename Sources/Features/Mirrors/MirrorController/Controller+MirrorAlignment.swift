@@ -40,6 +40,7 @@ extension Controller {
         let groups = ShareGroupAlignment(of: survey.shareGroups, mirror: mirror, controller: alignment.controller)
         var allowed = survey
         allowed.groups += groups.alignedGroups
+        alignment.remarks += groups.remarks
         alignment.remarks += removeInvalidQuotas(from: &allowed)
         let changes = RuleAlignment(of: mirror, settings: settings, survey: allowed, image: alignment.controller.image)
             .changes

@@ -20,6 +20,8 @@ struct ShareGroupAlignment {
     private(set) var alignedGroups: [String] = []
     /// Why the others do not.
     private(set) var problems: [String] = []
+    /// A line for each aligned group whose dead-letter topic is missing.
+    private(set) var remarks: [String] = []
 
     /// - Parameter controller: has the topics that this round creates.
     init(of groups: [SourceShareGroup], mirror: String, controller: Controller) {
@@ -31,6 +33,7 @@ struct ShareGroupAlignment {
             do throws(ControllerError) {
                 records += try changes(of: group)
                 alignedGroups.append(group.name)
+                checkDeadLetterTopic(of: group)
             } catch {
                 problems.append("share group \(group.name) is not mirrored: \(error.message ?? "\(error.code)")")
             }
@@ -76,6 +79,12 @@ struct ShareGroupAlignment {
             throw ControllerError(refusal.errorCode, refusal.errorMessage)
         }
         return result.records
+    }
+
+    private mutating func checkDeadLetterTopic(of group: SourceShareGroup) {
+        let topic = GroupSettings(.defaults, own: group.settings)[.errorsDeadletterqueueTopicName]
+        guard !topic.isEmpty, controller.image.topics[topic] == nil else { return }
+        remarks.append("share group \(group.name) has no dead-letter topic here: mirror or create \(topic)")
     }
 
     private func differingNames(_ left: [String: String], _ right: [String: String]) -> [String] {

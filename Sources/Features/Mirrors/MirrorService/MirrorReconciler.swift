@@ -46,7 +46,7 @@ final class MirrorReconciler {
         var survey: SourceSnapshot
         /// The source's committed offsets, by group.
         var offsets: [String: [TopicPartition: GroupOffset]] = [:]
-        /// The start offsets of the share groups whose settings are mirrored, by group.
+        /// The start offsets of the share groups whose settings are mirrored, by group. -1 deletes a position.
         var startOffsets: [String: [TopicPartition: Int64]] = [:]
         /// The first response that says why offsets were not stored.
         var offsetsFailure: ManageMirrorsResponse?
@@ -321,16 +321,17 @@ final class MirrorReconciler {
         let names = round.survey.shareGroups.filter { $0.mayRead(anyOf: topics) }.map(\.name)
         manager.shares.findLocalGroups(among: names, forMirror: name) { [self] local in
             guard !hasEnded else { return }
-            guard let local else {
-                finish(round, problem: "the coordinator of a share group is not available here", retriesSoon: true)
-                return
-            }
+            guard let local else { return finishWithoutCoordinator(round) }
             if let group = local.first {
                 round.status.problem = "share group \(group) is not mirrored: it reads other topics here"
             }
             round.survey.shareGroups.removeAll { local.contains($0.name) }
             checkNewPartitions(round)
         }
+    }
+
+    private func finishWithoutCoordinator(_ round: Round) {
+        finish(round, problem: "the coordinator of a share group is not available here", retriesSoon: true)
     }
 
     /// Keeps a topic at its number of partitions while more would break the order of a queue here.
@@ -362,7 +363,7 @@ final class MirrorReconciler {
             for group in round.survey.shareGroups where aligned.contains(group.name) {
                 round.startOffsets[group.name] = group.startOffsets
             }
-            mirrorOffsets(round)
+            findDeletedPositions(round)
         }
     }
 
@@ -391,6 +392,32 @@ final class MirrorReconciler {
     }
 
     // MARK: 4. Offsets
+
+    /// Deletes the positions that share groups have only here. The source would deliver the jobs before them again.
+    private func findDeletedPositions(_ round: Round) {
+        let groups = round.survey.shareGroups
+        manager.shares.findTopics(ofGroups: groups.map(\.name), forMirror: name) { [self] topicsByGroup in
+            guard !hasEnded else { return }
+            guard let topicsByGroup else { return finishWithoutCoordinator(round) }
+            let sources = Dictionary(round.survey.topics.map { ($0.name, $0) }) { first, _ in first }
+            for group in groups {
+                let topics = topicsByGroup[group.name, default: []]
+                let partitions = topics.flatMap { sourcePartitions(ofTopic: $0, among: sources) }
+                for partition in partitions where group.startOffsets[partition] == nil {
+                    round.startOffsets[group.name, default: [:]][partition] = -1
+                }
+            }
+            mirrorOffsets(round)
+        }
+    }
+
+    /// There are none if the source has deleted the topic. That ends its positions there, but they are still needed here.
+    private func sourcePartitions(ofTopic id: UUID, among sources: [String: SourceTopic]) -> [TopicPartition] {
+        guard let mirrored = manager.view.image.mirrors.topics[id], mirrored.mirror == name,
+            let source = sources[mirrored.sourceName], mirrored.isOfSource(withID: source.id)
+        else { return [] }
+        return (0..<source.partitionCount).map { TopicPartition(topic: source.name, partition: Int32($0)) }
+    }
 
     /// Finds out how far each partition is mirrored, because no offset beyond that is committed, and sends the offsets.
     private func mirrorOffsets(_ round: Round) {

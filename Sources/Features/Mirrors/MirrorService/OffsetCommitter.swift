@@ -152,11 +152,9 @@ final class OffsetCommitter {
                 // An unchanged offset is committed again after a quarter of its retention, so that it does not expire.
                 let renewalMs = Int64(minutes) * 60_000 / 4
                 let partition = offset.topicPartition
-                // A redrive keeps its progress in the metadata, while its offset stays at the first unsent letter.
-                let hasOtherMetadata = presentMetadata[partition, default: ""] != offset.metadata
-                if present[partition] == offset.offset, hasOtherMetadata { return true }
                 return ledger.isDue(
                     offset.offset, in: partition, present: present[partition],
+                    hasOtherMetadata: presentMetadata[partition, default: ""] != offset.metadata,
                     currentEpoch: epochs.currentEpoch(of: partition), renewalMs: renewalMs, now: now)
             }
             let moved = Set(due.map(\.topicPartition))

@@ -14,13 +14,16 @@ public struct OffsetLedger {
     ///
     /// - Parameters:
     ///   - present: the group's offset in this cluster; nil if it has none.
+    ///   - hasOtherMetadata: whether the metadata of the two offsets differs. A redrive keeps its progress there, while its
+    ///     offset stays at the first unsent letter.
     ///   - currentEpoch: the partition's leader epoch here. A new leader may have mirrored the same records again in its own
     ///     epoch. The committed epoch would then look like a truncation, so an unchanged offset is due again.
     ///   - renewalMs: the age at which an unchanged offset is committed again, so that it does not expire.
     public func isDue(
-        _ offset: Int64, in partition: TopicPartition, present: Int64?, currentEpoch: Int32? = nil, renewalMs: Int64,
-        now: MonotonicTime
+        _ offset: Int64, in partition: TopicPartition, present: Int64?, hasOtherMetadata: Bool = false,
+        currentEpoch: Int32? = nil, renewalMs: Int64, now: MonotonicTime
     ) -> Bool {
+        if present == offset, hasOtherMetadata { return true }
         guard let present, let last = written[partition] else { return present ?? .min <= offset }
         if present == last.offset {
             return offset != present || currentEpoch != last.verifiedInEpoch
@@ -29,12 +32,12 @@ public struct OffsetLedger {
         return present < offset && offset != last.offset
     }
 
-    /// The same as `isDue` for the start offset of a share group.
+    /// The same as `isDue` for the start offset of a share group. -1 stands for a deleted position.
     ///
     /// It follows every move at the source, even back behind what workers have finished here. A redrive or a reset at the
     /// source makes old jobs unfinished again, and a position that stayed ahead would skip them.
     public func isStartDue(_ offset: Int64, in partition: TopicPartition, present: Int64?) -> Bool {
-        guard let present else { return true }
+        guard let present else { return offset >= 0 }
         return present != offset && written[partition]?.offset != offset
     }
 

@@ -19,6 +19,21 @@ extension ShareGroupService {
         check.run(on: topics, completion: completion)
     }
 
+    /// Finds the ids of the topics in which groups have positions here. It leaves out the groups whose settings are not the mirror's.
+    ///
+    /// - Parameter completion: gets nil if a coordinator does not respond.
+    package func findTopics(
+        ofGroups names: [String], forMirror mirror: String, completion: @escaping ([String: [UUID]]?) -> Void
+    ) {
+        let groups = names.map { Name($0) }.filter { environment.settings.mirror(of: $0) == mirror }
+        environment.listTopics(of: groups) { results in
+            guard results.allSatisfy({ $0.result.errorCode == .none }) else { return completion(nil) }
+            var topics: [String: [UUID]] = [:]
+            for (group, result) in results { topics[group.text] = result.topicIds }
+            completion(topics)
+        }
+    }
+
     /// Finds those of the names whose share groups have no settings, and read a topic that is not the mirror's. The metadata
     /// alone would show such a name as unused.
     ///
