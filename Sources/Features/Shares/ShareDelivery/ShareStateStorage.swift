@@ -79,7 +79,7 @@ public struct ShareStateStorage<Waiter> {
         case sendClaim(startOffset: Int64, creating: ShareClaimCreation)
         /// Start a timer; then `claimBackoffEnded`.
         case startClaimBackoff(milliseconds: Int64)
-        /// Wake all waiting fetches, so that they see `isGroupOfOtherKind` or `isOverBudget`.
+        /// Wake all waiting fetches, so that they see the `refusal`.
         case wakeFetches
         case beginDeliveries(InFlightRecords)
         /// Wait until the tick's input is handled; then `beginWrite`.
@@ -118,10 +118,9 @@ public struct ShareStateStorage<Waiter> {
     /// Whether a write has failed or a waiter has timed out, and no write has succeeded since. Nothing may be delivered
     /// meanwhile.
     public private(set) var isFailing = false
-    /// Whether the last claim failed because the group's id belongs to a group that is no share group.
-    public private(set) var isGroupOfOtherKind = false
-    /// Whether the last claim failed because the budget for groups has no room for the state.
-    public private(set) var isOverBudget = false
+    /// Why the last claim was refused, as workers are told: INCONSISTENT_GROUP_PROTOCOL if the group's id belongs to another kind of
+    /// group, or POLICY_VIOLATION if the budget for groups has no room for the state. It is nil after any other outcome.
+    public private(set) var refusal: ErrorCode?
     /// When the last write was sent.
     public private(set) var lastWriteTime = MonotonicTime.zero
 
@@ -191,8 +190,11 @@ public struct ShareStateStorage<Waiter> {
         with value: SharePartitionValue?, error: ErrorCode, log: some LeaderLog, now: MonotonicTime, wall: WallTime
     ) -> [Effect] {
         guard case .claiming(let attempted) = state else { return [] }
-        isGroupOfOtherKind = attempted == .group && error == .groupIdNotFound
-        isOverBudget = error == .policyViolation
+        switch error {
+        case .groupIdNotFound where attempted == .group: refusal = .inconsistentGroupProtocol
+        case .policyViolation: refusal = .policyViolation
+        default: refusal = nil
+        }
         guard let value, var records = try? InFlightRecords(value, now: now, wall: wall) else {
             return claimFailed(error)
         }
@@ -230,11 +232,11 @@ public struct ShareStateStorage<Waiter> {
         } else if error == .fencedLeaderEpoch {
             let message = "the state of a share group belongs to a newer leader: it gets no records here"
             effects.append(.warn(message, error))
-        } else if isOverBudget {
+        } else if error == .policyViolation {
             effects.append(.warn("a share group gets no records: the budget for groups is used up", error))
         }
-        if isGroupOfOtherKind || isOverBudget { effects.append(.wakeFetches) }
-        let delay = error == .groupIdNotFound || isOverBudget ? Self.refusalBackoffMs : Self.backoffMs
+        if refusal != nil { effects.append(.wakeFetches) }
+        let delay = error == .groupIdNotFound || refusal != nil ? Self.refusalBackoffMs : Self.backoffMs
         effects.append(.startClaimBackoff(milliseconds: delay))
         return effects
     }

@@ -88,11 +88,8 @@ final class ShareHost {
                 partition.registerFetch(by: order.member, as: order.user, hasNewPartitions: order.hasNewPartitions)
                 opened.append(partition)
                 // A member with a session learns this from its heartbeats.
-                if partition.storage.isGroupOfOtherKind, order.member.isSessionless {
-                    failed.append(SharedRecords(key: key, error: .inconsistentGroupProtocol))
-                }
-                if partition.storage.isOverBudget, order.member.isSessionless {
-                    failed.append(SharedRecords(key: key, error: .policyViolation))
+                if let refusal = partition.storage.refusal, order.member.isSessionless {
+                    failed.append(SharedRecords(key: key, error: refusal))
                 }
             }
         }

@@ -66,7 +66,7 @@ final class ShareStateStorageTests {
         beginClaim(creating: .nothing)
         #expect(storage.claim(creating: .group).isEmpty)
         _ = endClaim(error: .groupIdNotFound)
-        #expect(!storage.isGroupOfOtherKind)
+        #expect(storage.refusal == nil)
         #expect(storage.claimBackoffEnded(hasMembers: true) == [.sendClaim(startOffset: 3, creating: .group)])
     }
 
@@ -86,7 +86,7 @@ final class ShareStateStorageTests {
     @Test func fetchesLearnOfAGroupOfAnotherKind() {
         beginClaim(creating: .group)
         #expect(endClaim(error: .groupIdNotFound).first == .wakeFetches)
-        #expect(storage.isGroupOfOtherKind)
+        #expect(storage.refusal == .inconsistentGroupProtocol)
     }
 
     @Test func aDamagedStateIsNotLoaded() {
