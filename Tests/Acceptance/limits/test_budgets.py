@@ -499,6 +499,24 @@ def test_the_caches_of_queues_stay_near_their_budget_and_all_jobs_come(secured):
     wait_until(lambda: used(secured, "caches") == 0)
 
 
+@pytest.mark.nightly
+def test_small_caches_lose_no_scheduled_job_and_keep_the_order(secured):
+    clients.create_topic(secured, "jobs", 1)
+    make_ordered(secured, "workers")
+    http_api.send(Producer(plain(secured)), "jobs", [{"value": "now"}])
+    await_due_job(secured, "ann", "workers", "jobs")
+    set_budget(secured, 1)
+    due = queues.now_ms() + 5_000
+    scheduled = [{"value": f"job-{job}", "headers": [(queues.DELIVER_AT, str(due - job % 7))]} for job in range(3_000)]
+    keyed = [{"key": "ann", "value": f"step-{step}"} for step in range(30)]
+    http_api.send(Producer(plain(secured)), "jobs", keyed + scheduled)
+    values = http_api.column(keyed + scheduled, "value")
+    finished = []
+    wait_until(lambda: finished.extend(finish_jobs(secured, "ann", "workers", "jobs")) or len(finished) >= len(values))
+    assert sorted(finished) == sorted(values)
+    assert [value for value in finished if value.startswith("step")] == http_api.column(keyed, "value")
+
+
 def test_a_user_leaves_share_sessions_to_others(tmp_path):
     settings = SETTINGS | {"sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-512", "martlet.sasl.plain.without.tls": "true"}
     with Secured(tmp_path, settings | {"group.share.max.share.sessions": 8, "group.share.max.size": 8}) as broker:

@@ -50,7 +50,8 @@ struct RefusedWriteSummary {
         case .policyViolation:
             """
             Find the program that keeps using a new group.id, producer or transactional.id, and correct it. Then delete \
-            its groups or let its ids expire. If all that state is needed, raise martlet.state.max.bytes.
+            its groups and their settings, or let its ids expire. If a budget is too small for the state that is needed, \
+            raise martlet.state.max.bytes.
             """
         case .shareSessionLimitReached:
             "Close the workers that are not needed, or raise group.share.max.share.sessions."

@@ -416,7 +416,7 @@ final class MirrorReconciler {
         guard let mirrored = manager.view.image.mirrors.topics[id], mirrored.mirror == name,
             let source = sources[mirrored.sourceName], mirrored.isOfSource(withID: source.id)
         else { return [] }
-        return (0..<source.partitionCount).map { TopicPartition(topic: source.name, partition: Int32($0)) }
+        return (0..<source.partitionCount).map { TopicPartition(topic: source.name, partition: $0) }
     }
 
     /// Finds out how far each partition is mirrored, because no offset beyond that is committed, and sends the offsets.
