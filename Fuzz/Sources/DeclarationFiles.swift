@@ -17,8 +17,13 @@ enum DeclarationFiles {
             cluster.topics[topic.name] = ClusterState.Topic(partitionCount: 1, replicationFactor: 1)
         }
         for change in Plan(for: declarations, in: cluster, prunes: true).changes {
-            guard case .deleteTopic(let name) = change.action else { continue }
-            let isAbsent = declarations.topics.allSatisfy { $0.name != name || $0.presence == .absent }
+            let names: [String]
+            switch change.action {
+            case .deleteTopic(let name): names = [name]
+            case .deleteQueue(let queue): names = [queue.topic, queue.deadLetterTopic]
+            default: continue
+            }
+            let isAbsent = declarations.topics.allSatisfy { !names.contains($0.name) || $0.presence == .absent }
             require(isAbsent && change.risks == [.deletion], "a topic is deleted without being asked for")
         }
     }

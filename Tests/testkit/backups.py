@@ -4,7 +4,7 @@ import json
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
-from testkit.cli import martlet, run
+from testkit.cli import martlet, report, run
 from testkit.waiting import wait_until
 
 # Few partitions of internal topics keep the restores short.
@@ -67,7 +67,7 @@ class Backup:
 
 
 def status(servers):
-    return json.loads(run(servers, "remote", "status", "--json", status=0).stdout)
+    return json.loads(report(servers, "remote", "status", "--json"))
 
 
 def checkpoint(servers):

@@ -37,6 +37,13 @@ def call(broker, *arguments):
     return run(broker, *arguments, status=0).stdout
 
 
+def report(broker, *arguments):
+    """The output of a command that exits with 1 for the problems that it reports. It has to print its report."""
+    done = run(broker, *arguments)
+    assert done.returncode in (0, 1) and done.stdout, done.stderr
+    return done.stdout
+
+
 class Terminal:
     """A command on a pseudo-terminal: its error stream, its output unless that goes to a file, and its input if it
     `reads`.

@@ -16,7 +16,7 @@ def create(source, target, *arguments, name="m"):
 
 
 def status(target, name="m"):
-    return json.loads(cli.call(target, "mirror", "status", name, "--json"))
+    return json.loads(cli.report(target, "mirror", "status", name, "--json"))
 
 
 def wait_for(target, condition, name="m"):

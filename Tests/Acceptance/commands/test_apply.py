@@ -7,7 +7,7 @@ import signal
 import pytest
 from confluent_kafka import KafkaError, KafkaException, Producer
 
-from testkit import brokers
+from testkit import brokers, registries
 from testkit.cli import Commands, Terminal, martlet
 from testkit.clusters import Cluster, Relay
 from testkit.pages import checkout, code_blocks, run_script, shell_blocks
@@ -79,6 +79,99 @@ def test_topics_and_quotas(make_broker):
     settle(broker, second)
     assert apply(broker, second).stdout == UNCHANGED
     assert topics(broker) == {"orders": 3, "new": 1}
+
+
+def test_a_check_tells_drift_from_an_error(broker):
+    text = "topics: [{name: orders, partitions: 2}]\n"
+    apply(broker, text, "--check", status=3)
+    assert topics(broker) == {}
+    apply(broker, text)
+    settle(broker, text)
+    apply(broker, text, "--check")
+    assert "[more-partitions]" in apply(broker, text.replace("2", "3"), "--check", status=3).stdout
+    assert "cannot get fewer" in apply(broker, text.replace("2", "1"), "--check", status=1).stderr
+    martlet("apply", "-", "--check", "-b", "127.0.0.1:1", "--timeout", "1s", input=text, status=1)
+
+
+@pytest.mark.martlet
+def test_settings_of_the_cluster(broker):
+    def declare(setting):
+        return f"cluster: {{config: {{{setting}}}}}\n"
+
+    [(_, text)] = code_blocks("docs/operate/APPLY.md", "## Settings of the cluster")
+    apply(broker, text, "--check", status=3)
+    apply(broker, text)
+    assert "2592000000" in Commands(broker).words("config get --broker default")
+    apply(broker, declare("max.connections: 5000"), "--prune")
+    apply(broker, text, "--check")
+
+    for setting, complaint in {
+        "log.retention.ms: 20d": "--allow shorter-retention",
+        "log.cleaner.delete.retention.ms: 1m": "--allow compaction",
+        "unclean.leader.election.enable: true": "--allow unclean-election",
+        "log.retention.mss: 1": "cannot be declared",
+        "ssl.key.password: hunter2": "cannot be declared",
+        "martlet.authorizer.mode: observe": "martlet config set",
+        "log.dirs: /elsewhere": "dynamically",
+    }.items():
+        refused = apply(broker, declare(setting), status=1)
+        assert complaint in refused.stderr
+        assert "hunter2" not in refused.stdout + refused.stderr
+
+    apply(broker, "topics: [{name: old}]")
+    both = declare("log.retention.ms: 1d") + "topics: [{name: new}, {name: old, config: {retention.ms: 30d}}]\n"
+    steps = Commands(broker).objects("apply - --allow shorter-retention", input=both)
+    done = [step["action"] for step in steps if step["result"] == "done"]
+    assert done == ["alter-topic", "alter-cluster", "create-topic"]
+
+
+@pytest.mark.martlet
+def test_schemas(make_broker, tmp_path):
+    def apply_file(text, *options, status=0):
+        (tmp_path / "shop.yaml").write_text(text)
+        return martlet("apply", tmp_path / "shop.yaml", *options, broker=broker, status=status)
+
+    def versions():
+        return {each["subject"]: each["version"] for each in Commands(broker).objects("schema list")}
+
+    def declare_money(fields):
+        (tmp_path / "money.proto").write_text(f'syntax = "proto3"; package shop; message Money {{ {fields} }}')
+
+    broker = make_broker(settings=registries.SETTINGS).start()
+    [(_, text)] = code_blocks("docs/operate/APPLY.md", "## Schemas")
+    assert "line 2" in apply_file(text, status=2).stderr
+    (tmp_path / "order.proto").write_text(registries.PROTO_FILES["order.proto"])
+    declare_money("nonsense")
+    assert "refuses the schema of money" in apply_file(text, "--dry-run", status=1).stderr
+    declare_money("int32 cents = 1;")
+    apply_file(text, "--check", status=3)
+    assert versions() == {}
+    apply_file(text)
+    assert apply_file(text).stdout == UNCHANGED
+    assert registries.Registry(broker).get("/config/orders-value")["compatibilityLevel"] == "FULL"
+
+    declare_money("int32 cents = 1; string currency = 2;")
+    apply_file(text)
+    assert versions() == {"money": 2, "orders-value": 2}
+    apply_file(text, "--check")
+    declare_money("int32 cents = 1;")
+    assert "latest version stays 2" in apply_file(text).stderr
+
+    declare_money("string cents = 1;")
+    assert "refuses the schema of money" in apply_file(text + "topics: [{name: orders}]\n", status=1).stderr
+    assert "orders" not in topics(broker)
+    with_level = "schemas: [{subject: money, file: money.proto, compatibility: %s}]\n"
+    assert "failed: register" in apply_file(with_level % "FULL", status=1).stdout
+    apply_file(with_level % "NONE")
+    assert versions()["money"] == 3
+
+    backwards = "schemas: [{subject: a, file: a.proto, references: {b.proto: b}}, {subject: b, file: b.proto}]\n"
+    assert "come before it" in apply_file(backwards, status=2).stderr
+    absent = "schemas: [{subject: money, state: absent}, {subject: orders-value, state: absent}]\n"
+    assert "--allow deletion" in apply_file(absent, status=1).stderr
+    apply_file(absent, "--allow", "deletion")
+    assert versions() == {}
+    apply_file(absent, "--check")
 
 
 def test_what_the_brokers_refuse_changes_nothing(broker):

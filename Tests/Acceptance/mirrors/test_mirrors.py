@@ -271,7 +271,7 @@ def test_a_topic_that_is_made_anew_halts_until_it_is_mirrored_anew(source, targe
     clients.create_topic(source, "t")
     write(source, "t", "second", "life")
     mirrors.wait_for(target, state_is("halted"))
-    told = call(target.restart_after_kill(), "mirror", "status")
+    told = run(target.restart_after_kill(), "mirror", "status", status=1).stdout
     assert "t-0: the source's topic was deleted and made anew" in told and "martlet mirror recopy m t" in told
     metrics = urllib.request.urlopen(f"http://{target.settings['martlet.http.listeners']}/metrics").read().decode()
     assert 'martlet_mirror_partitions{mirror="m",state="halted"} 1' in metrics

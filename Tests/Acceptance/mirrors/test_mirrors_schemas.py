@@ -180,7 +180,7 @@ def test_a_secured_source(tmp_path, target):
         own = source.file(source.client(user="copier") | {"basic.auth.user.info": "admin:wrong"})
         call(target.broker, "mirror", "alter", "m", "--from-config", own, "--from-registry", source.https)
         wait_until(lambda: "status 401" in (mirrors.status(target.broker)["problem"] or ""), seconds=120)
-        assert "wrong" not in call(target.broker, "mirror", "status", "--json")
+        assert "wrong" not in run(target.broker, "mirror", "status", "--json", status=1).stdout
         call(target.broker, "mirror", "alter", "m", "--from-config", login, "--from-registry", source.https)
         wait_until(lambda: target.get("/subjects") == ["t-value"], seconds=120)
 

@@ -232,7 +232,9 @@ def test_a_secured_source_into_a_secured_target(tmp_path):
             )
 
         def status():
-            return target.call("mirror", "status", "--json")
+            done = target.run("mirror", "status", "--json")
+            assert done.stdout, done.stderr
+            return done.stdout
 
         assert "needs the permission" in create(login, client=target.client(user="alice")).stderr
         assert "no mirror was created" in create(login | {"sasl.password": "wrong"}).stderr

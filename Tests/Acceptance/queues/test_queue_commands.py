@@ -105,9 +105,9 @@ def test_a_declared_queue_is_changed_and_deleted(broker):
     assert "martlet.share.order key -> (default)" in apply(broker, declare("group: workers"), "--prune").stdout
     assert "--allow shorter-retention" in apply(broker, declare("group: workers, retention: 1d"), status=1).stderr
 
-    assert "no queue with the group" in apply(broker, declare("state: absent"), "--allow", "deletion", status=1).stderr
+    assert "jobs is no queue" in apply(broker, declare("state: absent"), "--allow", "deletion", status=1).stderr
     other_letters = declare("group: workers, deadLetterTopic: dlq.other, state: absent")
-    assert "dead letters to dlq.jobs" in apply(broker, other_letters, "--allow", "deletion", status=1).stderr
+    assert "writes to dlq.jobs" in apply(broker, other_letters, "--allow", "deletion", status=1).stderr
     absent = declare("group: workers, state: absent")
     call(broker, "group", "reset-offsets", "audit", "--topic", "jobs", "--to-earliest", "--execute")
     assert "group audit also reads topic jobs" in apply(broker, absent, "--allow", "deletion", status=1).stderr
@@ -115,3 +115,21 @@ def test_a_declared_queue_is_changed_and_deleted(broker):
     apply(broker, absent, "--allow", "deletion")
     check_nothing_is_left(broker)
     assert apply(broker, absent).stdout == UNCHANGED
+
+
+def test_a_declared_queue_keeps_its_position_if_its_topic_is_protected(make_broker):
+    broker = make_broker(settings=queues.SETTINGS | {"martlet.topic.policy.undeletable.pattern": "jobs"}).start()
+    call(broker, *CREATE)
+    add(broker, range(2))
+    acknowledge(broker, accept=take(broker, 1))
+    absent = declare("group: workers, state: absent")
+    assert "POLICY_VIOLATION" in apply(broker, absent, "--allow", "deletion", status=1).stderr
+    assert queues.numbers(take(broker, 1)) == [1]
+    assert "NON_EMPTY_GROUP" in apply(broker, absent, "--allow", "deletion", "--dry-run", status=1).stderr
+
+
+def test_an_unknown_group_is_told_from_one_without_dead_letters(broker):
+    assert "GROUP_ID_NOT_FOUND" in run(broker, "group", "dead-letters", "workers", status=1).stderr
+    call(broker, *CREATE)
+    call(broker, "config", "unset", "--group", "workers", "errors.deadletterqueue.topic.name")
+    assert "has no dead-letter topic" in run(broker, "group", "dead-letters", "workers", status=1).stderr

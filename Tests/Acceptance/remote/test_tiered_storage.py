@@ -26,7 +26,7 @@ from testkit.backups import (
     read,
     values,
 )
-from testkit.cli import call, run
+from testkit.cli import call, report, run
 from testkit.clients import Background, create_topic
 from testkit.clusters import Cluster
 from testkit.compression import GZIP
@@ -362,7 +362,7 @@ def test_a_lost_object_is_an_error_and_nothing_is_skipped(tiered_broker, backup)
     wait_until(lambda: "objects of the backup are missing" in broker.log_text())
     assert "is missing" in run(broker, *one_round, status=1).stderr
     assert b"first" in fetch(broker, 0)[1]
-    wait_until(lambda: "events-0, offsets 1 to 1: lost" in call(broker, "remote", "status"))
+    wait_until(lambda: "events-0, offsets 1 to 1: lost" in report(broker, "remote", "status"))
     assert "backup.lost" in run(broker, "doctor").stdout
     call(broker, "topic", "trim", "events", "--before-offset", "2", "--yes")
     assert values(broker, "events") == ["third"]
@@ -403,7 +403,7 @@ def test_without_copying_the_bucket_stays_readable_and_points_stay_complete(tier
     checkpoint(broker)
     assert offset(broker, LATEST_TIERED) == 9
     assert values(broker, "events") == numbers(0, 20)
-    assert "keeps the new records of events out of the backup" in call(broker, "remote", "status")
+    assert "keeps the new records of events out of the backup" in report(broker, "remote", "status")
 
 
 def test_what_compaction_has_removed_does_not_come_back_from_the_bucket(make_broker, backup):
@@ -773,7 +773,7 @@ def test_tiering_lasts_until_no_replica_needs_the_bucket(short_leader):
     configure(cluster, "remote.storage.enable=false", "remote.log.delete.on.disable=true")
     checkpoint(cluster)
     assert values(cluster, "events") == ["early"]
-    assert "tiering is turned off for events" in call(cluster, "remote", "status")
+    assert "tiering is turned off for events" in report(cluster, "remote", "status")
     assert "still need the bucket" in configure(cluster, "martlet.remote.backup.enable=false", status=1).stderr
     assert "still need the bucket" in run(cluster, "remote", "disable", "--yes", status=1).stderr
 
@@ -782,7 +782,7 @@ def test_tiering_lasts_until_no_replica_needs_the_bucket(short_leader):
     shutil.rmtree(leader.data)
     leader.start()
     cluster.heal()
-    wait_until(lambda: checkpoint(cluster) and "turned off" not in call(cluster, "remote", "status"))
+    wait_until(lambda: checkpoint(cluster) and "turned off" not in report(cluster, "remote", "status"))
     complete.stop()
     assert values(leader, "events") == ["early"]
 
