@@ -34,6 +34,7 @@ BENCHMARKS = {
     "swift-client": "client.swift_client",
     "swift-streams": "streams.swift_streams",
     "tiering": "remote.tiering",
+    "topic-restore": "remote.topic_restore",
     "tls": "security.tls",
     "transactions": "transactions.transactions",
 }

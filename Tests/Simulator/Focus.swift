@@ -80,6 +80,9 @@ extension Focus<BackupModelRun.Operation> {
     static let stalledUploads = Self(
         operations: [.stallUpload], clusterSizes: [1], settings: BackupWorkload.shortRounds,
         smallThresholds: [.backupExtent, .backupManifest])
+    /// Single topics are restored while their points expire.
+    static let topicRestores = Self(
+        operations: [.restoreTopics], workloads: [.tiering], settings: BackupWorkload.shortRounds)
     /// A share group falls behind the records that are on the disks.
     static let tieredQueues = Self(
         operations: [.kill], clusterSizes: [1], workloads: [.queue, .tiering], settings: BackupWorkload.shortRounds)

@@ -49,6 +49,7 @@ package enum Model: String, CaseIterable, Sendable {
     case lostBrokers
     case delayedCuts
     case stalledUploads
+    case topicRestores
     case tieredQueues
     case undamaged
     case lostFirstSegments
@@ -105,6 +106,7 @@ package enum Model: String, CaseIterable, Sendable {
         case .lostBrokers: try outcome(in: ClusterModelRun(seed: seed, focus: .lostBrokers))
         case .delayedCuts: try outcome(in: BackupModelRun(seed: seed, focus: .delayedCuts))
         case .stalledUploads: try outcome(in: BackupModelRun(seed: seed, focus: .stalledUploads))
+        case .topicRestores: try outcome(in: BackupModelRun(seed: seed, focus: .topicRestores))
         case .tieredQueues: try outcome(in: BackupModelRun(seed: seed, focus: .tieredQueues))
         case .undamaged: try outcome(in: DamageModelRun(seed: seed, focus: .undamaged))
         case .lostFirstSegments: try outcome(in: DamageModelRun(seed: seed, focus: .lostFirstSegments))

@@ -65,6 +65,16 @@ class Backup:
                 pass
         return found
 
+    def overwrite(self, text, replacement):
+        """Replaces bytes in the objects of a directory."""
+        paths = self.files_with(text)
+        assert paths, text
+        for path in paths:
+            with path.open("r+b") as file:
+                content = file.read()
+                file.seek(0)
+                file.write(content.replace(text, replacement))
+
 
 def status(servers):
     return json.loads(report(servers, "remote", "status", "--json"))
@@ -79,8 +89,13 @@ def await_recovery(servers):
     wait_until(lambda: status(servers)["recoveringPartitions"] == 0, what=lambda: status(servers))
 
 
+def connection(servers):
+    """Secured servers have `client_settings`, with TLS and a login."""
+    return getattr(servers, "client_settings", {}) | {"bootstrap.servers": servers.address}
+
+
 def producer(servers, **settings):
-    return Producer({"bootstrap.servers": servers.address, "enable.idempotence": True, "log_level": 2} | settings)
+    return Producer(connection(servers) | {"enable.idempotence": True, "log_level": 2} | settings)
 
 
 def numbers(first, end):
@@ -100,8 +115,7 @@ def produce(servers, topic, values, partition=0, key=lambda value: None):
 
 def consumer(servers, group="reader", **settings):
     return Consumer(
-        {
-            "bootstrap.servers": servers.address,
+        connection(servers) | {
             "group.id": group,
             "enable.auto.commit": False,
             "enable.partition.eof": True,

@@ -12,17 +12,21 @@ package final class Promotion {
     private let name: String
     private let topics: [String]
     private let quietMs: Int64
+    private let skippedGroups: [String]
     private let session: MirrorSession
     private let completion: (MirrorStatus, _ warnings: [String]) -> Void
 
-    /// - Parameter topics: empty for all.
+    /// - Parameters:
+    ///   - topics: empty for all.
+    ///   - skippedGroups: the groups that may be left without the source's offsets.
     package init(
-        of name: String, topics: [String], quietMs: Int64, _ session: MirrorSession,
+        of name: String, topics: [String], quietMs: Int64, skippedGroups: [String], _ session: MirrorSession,
         completion: @escaping (MirrorStatus, _ warnings: [String]) -> Void
     ) {
         self.name = name
         self.topics = topics
         self.quietMs = quietMs
+        self.skippedGroups = skippedGroups
         self.session = session
         self.completion = completion
     }
@@ -50,13 +54,28 @@ package final class Promotion {
                 let again = chosen(all)
                 let isSame = again.rows.map(\.partition.verifiedOffset) == status.rows.map(\.partition.verifiedOffset)
                 if isSame, again.problem == nil, again.obstacles(quietMs: quietMs).isEmpty {
-                    promote(after: again)
+                    promoteUnlessGroupsLag(after: again)
                 } else {
                     awaitEnd()
                 }
             }
             return true
         }
+    }
+
+    /// No offset is mirrored after the promotion, so this is the last time at which a group can get its own.
+    private func promoteUnlessGroupsLag(after status: MirrorStatus) {
+        let unpromoted = Set(status.topics.filter { !$0.isPromoted }.map(\.name))
+        let lagging = status.skippedGroups.filter {
+            !skippedGroups.contains($0.group) && !unpromoted.isDisjoint(with: $0.topics)
+        }
+        guard !lagging.isEmpty else { return promote(after: status) }
+        let reasons = lagging.map { "group \($0.group) cannot get its offsets in \(named($0.topics)): \($0.reason)" }
+        session.report(.progressEnded)
+        session.refuse(
+            "nothing was promoted: \(reasons.joined(separator: "; "))",
+            advice:
+                "Stop the group's members here, and promote again. To do without its offsets, add --skip-group NAME.")
     }
 
     /// Ends the command if waiting cannot help.

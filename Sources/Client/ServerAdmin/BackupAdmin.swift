@@ -33,10 +33,14 @@ package struct BackupAdmin {
             return client.send(
                 request, to: .controller, refusal: \.errorCode.retriedByAdministration, completion: responded)
         }
-        // These wait for the bucket, and are not retried: each attempt would write another point or store.
+        sendOnce(request, completion: responded)
+    }
+
+    /// Sends a request that waits for the bucket. It is not retried: each attempt would write another point, store or pin.
+    func sendOnce<Request: KafkaRequest>(_ request: Request, completion: @escaping AdminCompletion<Request.Response>) {
         // The first request finds the controller, with the usual retries.
         let found = orFail(completion) { (_: ManageBackupResponse) in
-            client.attempt(request, to: .controller, timeout: Self.checkpointTimeout, completion: responded)
+            client.attempt(request, to: .controller, timeout: Self.checkpointTimeout, completion: completion)
         }
         send(.describe, completion: found)
     }

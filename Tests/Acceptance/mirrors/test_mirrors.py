@@ -237,6 +237,38 @@ def test_offsets_of_groups(source, target):
     assert has("g", 5), "what was committed here is not moved back"
 
 
+def test_a_new_mirror_takes_neither_an_existing_topic_nor_those_of_a_deleted_mirror(source, target):
+    copy(source, target)
+    mirrors.promote(target)
+    call(target, "mirror", "delete", "m")
+    refused = run(target, "mirror", "create", "t", "--name", "m", "--from", source.address, status=1)
+    assert "has the topic t already" in refused.stderr
+    assert call(target, "mirror", "list") == ""
+    clients.create_topic(source, "u")
+    mirrors.create(source, target, "u")
+    assert "promoted 1 topic of" in call(target, "mirror", "promote", "m", "--quiet", "0")
+    write(target, "t", "it still takes records")
+
+
+@pytest.mark.parametrize("is_skipped", [False, pytest.param(True, marks=pytest.mark.nightly)])
+def test_a_group_that_cannot_get_its_offsets_stops_the_promotion(source, target, is_skipped):
+    write(source, "t", *"abc")
+    mirrors.commit(source, "g", "t", 2)
+    clients.create_topic(target, "other")
+    write(target, "other", "x")
+    member = transactions.consumer(target, "g")
+    member.subscribe(["other"])
+    assert member.poll(60).offset() == 0
+    copy(source, target)
+    refused = run(target, "mirror", "promote", "m", "--quiet", "0", status=1)
+    assert "group g cannot get its offsets in t: it has members here" in refused.stderr
+    if is_skipped:
+        mirrors.promote(target, "--skip-group", "g")
+    member.close()
+    mirrors.promote(target)
+    assert (("t", 0) in mirrors.offsets(target, "g")) != is_skipped
+
+
 def test_a_mirror_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(source, target):
     write(source, "t", *"abc")
     write(source, "t", *"def")

@@ -26,9 +26,11 @@ package final class BackupModelRun: TimedModelRun {
         /// For some rounds, the other brokers reach one broker late.
         case delayCuts
         case stallUpload
+        /// The topics are restored into the running site, under faults.
+        case restoreTopics
 
         /// Those from which a seed chooses its mixture. Only a focus uses the others.
-        static let general = allCases.filter { ![.delayCuts, .stallUpload].contains($0) }
+        static let general = allCases.filter { ![.delayCuts, .stallUpload, .restoreTopics].contains($0) }
     }
 
     private enum TieringOperation: CaseIterable {
@@ -172,6 +174,7 @@ package final class BackupModelRun: TimedModelRun {
                 try driver.pass(.seconds(10))
             case .delayCuts: try delayCuts(at: member)
             case .stallUpload: try backup.stallAnUpload(of: site)
+            case .restoreTopics: try restoreTopics()
             case .move:
                 let partition = site.partitions[Int.random(in: site.partitions.indices, using: &generator)]
                 let count = Int.random(in: 1...3, using: &generator)
@@ -182,6 +185,29 @@ package final class BackupModelRun: TimedModelRun {
         } catch let obstacle as NotYet {
             driver.note("\(operation) fails: \(obstacle.reason)")
         }
+    }
+
+    private func restoreTopics() throws {
+        let restores = TopicRestoreWorkload(site: site, driver: driver)
+        let (store, copies) = try driver.eventually("beginning to restore topics") {
+            try restores.deleteCopies()
+            try passSome()
+            let (store, point) = try backup.checkpoint(site)
+            try passSome()
+            return (store, try restores.begin(from: point))
+        }
+        let faults: [Operation] = [.kill, .losePower, .pause, .etcdAway, .longOutage]
+        for fault in faults.shuffled(using: &generator).prefix(2) {
+            try perform(fault)
+            try passSome()
+            try repair()
+        }
+        try restores.awaitEnd(of: copies)
+        try restores.check(against: history, using: &generator)
+        try backup.verify(store, from: site)
+        try restores.deleteCopies()
+        // The cuts of the newest points are checked, and no high watermark explains the ends of the copies.
+        for _ in 0..<BackupWorkload.checkedCutCount { try backup.checkpoint(site) }
     }
 
     private func delayCuts(at member: ClusterMember) throws {

@@ -15,6 +15,8 @@ import MartletServerAdmin
 final class BackupWorkload {
     /// The most frequent rounds and the shortest window that a seed can choose.
     static let shortRounds = ["martlet.remote.interval.ms": "100", "martlet.remote.restore.window.ms": "6000"]
+    /// How many points `checkCuts` looks at.
+    static let checkedCutCount = 5
     private static let url = "file:///simulated"
     private static let healthyLatencyMs: Int64 = 20
 
@@ -120,7 +122,7 @@ final class BackupWorkload {
     func checkCuts(of site: Site) throws {
         let store = try checkpoint(site).store
         // Each point has its own listing, because reading all of them can take longer than a short window lasts.
-        for newerCount in 0..<5 {
+        for newerCount in 0..<Self.checkedCutCount {
             try driver.eventually("reading points") {
                 let points: PointList = try onBucket(from: site) { $0.listPoints(of: store, completion: $1) }
                 guard let name = points.retained.filter(\.isComplete).dropLast(newerCount).last else { return }
@@ -252,10 +254,7 @@ final class BackupWorkload {
                     read: read, isCompacted: partition.topic == restored.topics.compacted)
             }
             try history.change { history in
-                for (partition, content) in contents.sorted(by: { $0.key < $1.key }) {
-                    try history.take(content.read, of: partition, from: "the restored \(partition)")
-                }
-                try history.checkOneInstant(contents)
+                try history.takeOneInstant(contents)
                 for partition in restored.partitions {
                     guard let read = contents[partition]?.read else { continue }
                     try check(history, read, partition, "the restored \(partition)")

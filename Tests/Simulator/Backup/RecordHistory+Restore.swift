@@ -8,6 +8,14 @@ struct RestoredPartition: Sendable {
 }
 
 extension RecordHistory {
+    /// Takes the reads of restored partitions, and checks that they show one instant.
+    mutating func takeOneInstant(_ contents: [TopicPartition: RestoredPartition]) throws {
+        for (partition, content) in contents.sorted(by: { $0.key < $1.key }) {
+            try take(content.read, of: partition, from: "the restored \(partition)")
+        }
+        try checkOneInstant(contents)
+    }
+
     /// Checks that the partitions are as they were at one instant.
     ///
     /// A transaction of which any record is served was committed by then, and so was a single record before one that is

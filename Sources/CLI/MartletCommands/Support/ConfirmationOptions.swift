@@ -1,3 +1,4 @@
+import Glibc
 import MartletArgumentParsing
 import MartletCommandSession
 import MartletPlainText
@@ -12,9 +13,17 @@ struct ConfirmationOptions: ParsableArguments {
     /// - Parameter subject: what is deleted, as in "Delete the group billing?".
     /// - Throws: `ExitCode.failure` unless the response is yes.
     func confirmDeletion(of subject: String, at cluster: String) throws {
+        try confirm(
+            "Delete \(subject.printable), at \(cluster)? This cannot be undone.", declined: "nothing is deleted")
+    }
+
+    /// Asks only on a terminal.
+    ///
+    /// - Throws: `ExitCode.failure` unless the response is yes.
+    func confirm(_ question: String, declined: String) throws {
         let terminal = Terminal.current()
         guard !yes, terminal.isInputInteractive, terminal.isErrorInteractive else { return }
-        try ask("Delete \(subject.printable), at \(cluster)? This cannot be undone.", on: terminal)
+        try ask(question, declined: declined, on: terminal)
     }
 
     /// Like `confirmDeletion`, for what a script too must not do by accident: without a terminal it needs `--yes`.
@@ -29,7 +38,13 @@ struct ConfirmationOptions: ParsableArguments {
         try ask("\(warning). \(action)?", declined: declined, on: terminal)
     }
 
-    private func ask(_ question: String, declined: String = "nothing is deleted", on terminal: Terminal) throws {
+    private func ask(_ question: String, declined: String, on terminal: Terminal) throws {
+        // An earlier session has blocked the signals, and Ctrl-C has to end the question.
+        var noSignals = sigset_t()
+        var blocked = sigset_t()
+        sigemptyset(&noSignals)
+        pthread_sigmask(SIG_SETMASK, &noSignals, &blocked)
+        defer { pthread_sigmask(SIG_SETMASK, &blocked, nil) }
         terminal.writeError("\(question) [y/N] ")
         if ["y", "yes"].contains(readLine()?.trimmingSpace.lowercased()) { return }
         terminal.writeError("\(declined)\n")

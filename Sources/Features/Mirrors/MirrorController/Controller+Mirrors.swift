@@ -67,7 +67,13 @@ extension Controller {
         guard image.mirrors.settings.count < Controller.maximumMirrors else {
             throw ControllerError(.policyViolation, "A cluster has at most \(Controller.maximumMirrors) mirrors.")
         }
-        return [.mirror(.settings(mirror: command.name, try command.applied(to: [:]).texts))]
+        var records: [MetadataRecord] = [.mirror(.settings(mirror: command.name, try command.applied(to: [:]).texts))]
+        // A deleted mirror of this name has left its promoted topics, which must not become the new one's.
+        for (topic, var mirrored) in image.mirroredTopics(of: command.name) {
+            mirrored.mirror = ""
+            records.append(.mirror(.topic(topic.id, mirrored)))
+        }
+        return records
     }
 
     private func alterMirror(_ command: MirrorCommand, from texts: [String: String]) throws(ControllerError)

@@ -471,6 +471,7 @@ final class MirrorReconciler {
         supervisor.send(command, to: broker, timeout: .seconds(10)) { [self, remaining] response in
             guard !hasEnded else { return completion() }
             round.status.remarks += response.mirrors.flatMap(\.remarks)
+            round.status.skippedGroups += response.mirrors.flatMap(\.skippedGroups)
             if response.errorCode != .none, round.offsetsFailure == nil { round.offsetsFailure = response }
             guard hasMore else { return completion() }
             // Without a status the broker may not have seen these groups, and would drop their ledgers at the round's

@@ -25,6 +25,23 @@ final class OffsetCommitter {
         let verifiedInEpoch: Int32
     }
 
+    /// How the commit of one group has ended.
+    private struct GroupResult {
+        let error: ErrorCode
+        /// The topics in which a refused commit leaves the group without an offset, or behind the source.
+        var laggingTopics: [String] = []
+    }
+
+    /// A group's offsets here beside those of the source.
+    private struct Comparison {
+        let due: [Offset]
+        /// Whether the group is ahead of the source in a partition whose offset is not due.
+        let isAhead: Bool
+        let laggingTopics: [String]
+
+        var resultOfSuccess: GroupResult { GroupResult(error: isAhead ? .offsetOutOfRange : .none) }
+    }
+
     /// What a status says about a group whose commit has ended with one of these errors.
     private static let reasons: [ErrorCode: String] = [
         .unknownMemberId: "it has members here", .offsetOutOfRange: "it is further here than at the source",
@@ -66,34 +83,41 @@ final class OffsetCommitter {
         let groups = byGroup.keys.sorted()
         ledgers[mirror, default: OffsetLedgers()].receive(groups, endsRound: endsRound)
         let shareGroups = Set(offsets.filter(\.isOfShareGroup).map(\.group))
-        let collector = ResultCollector<ErrorCode>(count: groups.count) { errors in
-            completion(Self.response(groups: groups, errors: errors, shareGroups: shareGroups))
+        let collector = ResultCollector<GroupResult>(count: groups.count) { results in
+            completion(Self.response(groups: groups, results: results, shareGroups: shareGroups))
         }
         for (index, group) in groups.enumerated() {
             let own = byGroup[group] ?? []
             if shareGroups.contains(group) {
-                setStartOffsets(own, of: group, mirror: mirror) { error in collector.put(error, at: index) }
+                setStartOffsets(own, of: group, mirror: mirror) { error in
+                    collector.put(GroupResult(error: error), at: index)
+                }
             } else {
-                commit(own, for: group, of: mirror) { error in collector.put(error, at: index) }
+                commit(own, for: group, of: mirror) { result in collector.put(result, at: index) }
             }
         }
     }
 
-    private static func response(groups: [String], errors: [ErrorCode], shareGroups: Set<String>)
+    private static func response(groups: [String], results: [GroupResult], shareGroups: Set<String>)
         -> ManageMirrorsResponse
     {
         var failures: [ControllerError] = []
         var remarks: [String] = []
-        for (group, error) in zip(groups, errors) where error != .none {
+        var skipped: [ManageMirrorsResponse.SkippedGroup] = []
+        for (group, result) in zip(groups, results) where result.error != .none {
+            let error = result.error
             let reason = reasons[error] ?? "\(error)"
             if error.isRetriable || shareGroups.contains(group) {
                 failures.append(ControllerError(error, "group \(group): \(reason)"))
             } else {
                 remarks.append("the offsets of group \(group) are not mirrored: \(reason)")
+                guard !result.laggingTopics.isEmpty else { continue }
+                skipped.append(
+                    ManageMirrorsResponse.SkippedGroup(group: group, topics: result.laggingTopics, reason: reason))
             }
         }
         var response = ManageMirrorsResponse(failures.first)
-        response.mirrors = [MirrorStatus(remarks: remarks)]
+        response.mirrors = [MirrorStatus(remarks: remarks, skippedGroups: skipped)]
         return response
     }
 
@@ -101,11 +125,11 @@ final class OffsetCommitter {
     ///
     /// - Parameter completion: gets OFFSET_OUT_OF_RANGE if the group stays ahead of the source in a partition.
     private func commit(
-        _ offsets: [Offset], for group: String, of mirror: String, completion: @escaping (ErrorCode) -> Void
+        _ offsets: [Offset], for group: String, of mirror: String, completion: @escaping (GroupResult) -> Void
     ) {
-        findDue(among: offsets, for: group, of: mirror, onFailure: completion) { [self] due, wasAhead in
-            guard !due.isEmpty else { return completion(wasAhead ? .offsetOutOfRange : .none) }
-            findEpochs(of: due) { [self] found in
+        compare(offsets, for: group, of: mirror, onFailure: completion) { [self] comparison in
+            guard !comparison.due.isEmpty else { return completion(comparison.resultOfSuccess) }
+            findEpochs(of: comparison.due) { [self] found in
                 writeIfStillDue(found, among: offsets, for: group, of: mirror, completion: completion)
             }
         }
@@ -114,26 +138,29 @@ final class OffsetCommitter {
     /// The search for leader epochs can take seconds, in which a consumer may commit. So its offsets are read again.
     private func writeIfStillDue(
         _ found: [LocalOffset], among offsets: [Offset], for group: String, of mirror: String,
-        completion: @escaping (ErrorCode) -> Void
+        completion: @escaping (GroupResult) -> Void
     ) {
-        findDue(among: offsets, for: group, of: mirror, onFailure: completion) { [self] due, isAhead in
-            let partitions = Set(due.map(\.topicPartition))
+        compare(offsets, for: group, of: mirror, onFailure: completion) { [self] comparison in
+            let partitions = Set(comparison.due.map(\.topicPartition))
             let remaining = found.filter { partitions.contains($0.source.topicPartition) }
             write(remaining, for: group, of: mirror) { error in
-                completion(error == .none && isAhead ? .offsetOutOfRange : error)
+                guard error != .none else { return completion(comparison.resultOfSuccess) }
+                completion(GroupResult(error: error, laggingTopics: comparison.laggingTopics))
             }
         }
     }
 
     /// Compares the source's offsets with those that a group has in this cluster now.
-    private func findDue(
-        among offsets: [Offset], for group: String, of mirror: String, onFailure: @escaping (ErrorCode) -> Void,
-        onSuccess: @escaping (_ due: [Offset], _ isAhead: Bool) -> Void
+    private func compare(
+        _ offsets: [Offset], for group: String, of mirror: String, onFailure: @escaping (GroupResult) -> Void,
+        onSuccess: @escaping (Comparison) -> Void
     ) {
         let fetch = OffsetFetchRequest.OffsetFetchRequestGroup(groupId: group, topics: nil)
         coordinators.call(group, .fetchOffsets(fetch, requiresStable: false)) { [self] outcome in
-            guard case .success(.fetchOffsets(let row)) = outcome else { return onFailure(.coordinatorNotAvailable) }
-            guard row.errorCode == .none else { return onFailure(row.errorCode) }
+            guard case .success(.fetchOffsets(let row)) = outcome else {
+                return onFailure(GroupResult(error: .coordinatorNotAvailable))
+            }
+            guard row.errorCode == .none else { return onFailure(GroupResult(error: row.errorCode)) }
             var present: [TopicPartition: Int64] = [:]
             var presentMetadata: [TopicPartition: String] = [:]
             for topic in row.topics {
@@ -164,7 +191,8 @@ final class OffsetCommitter {
                 }
                 return local > offset.offset
             }
-            onSuccess(due, isAhead)
+            let lagging = due.filter { present[$0.topicPartition, default: -1] < $0.offset }
+            onSuccess(Comparison(due: due, isAhead: isAhead, laggingTopics: Set(lagging.map(\.topic)).sorted()))
         }
     }
 

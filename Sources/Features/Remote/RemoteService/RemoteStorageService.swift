@@ -22,6 +22,7 @@ package final class RemoteStorageService: ShardService {
     let cuts: ShardCuts
     let recoveries: ShardRecoveries
     let transactions: TransactionOutcomes
+    let positions: PositionRouter
     private(set) lazy var jointFreeze = JointFreeze(service: self, loop: loop)
     private let loop: EventLoop
     /// nil without `martlet.remote.url`.
@@ -47,6 +48,7 @@ package final class RemoteStorageService: ShardService {
             longestUpload: .milliseconds(shared?.settings.uploadTimeoutMs ?? 0))
         recoveries = ShardRecoveries(view: shard.view, loop: shard.loop, peers: peers)
         transactions = TransactionOutcomes(shard: shard)
+        positions = PositionRouter(shard: shard)
         guard shared != nil else { return }
         remoteLogs = ShardRemoteLogs(service: self, loop: shard.loop)
         shard.partitions.remoteLogs = remoteLogs
@@ -59,6 +61,8 @@ package final class RemoteStorageService: ShardService {
             ServedApi(.readReplica, self, ReadReplicaHandler.handle),
             ServedApi(.resolveTransactions, self, ResolveTransactionsHandler.handle),
             ServedApi(.jointFreeze, self, JointFreezeHandler.handle),
+            ServedApi(.restoreTopic, self, RestoreTopicHandler.handle),
+            ServedApi(.restorePositions, self, RestorePositionsHandler.handle),
         ]
     }
 
@@ -84,6 +88,7 @@ package final class RemoteStorageService: ShardService {
 
     package func metadataChanged(_: ClusterDelta) {
         transactions.connections.update(view.image)
+        positions.connections.update(view.image)
         jointFreeze.connections.update(view.image)
         sendMetadataToWorker()
     }
@@ -99,6 +104,7 @@ package final class RemoteStorageService: ShardService {
         cuts.end()
         recoveries.end()
         transactions.connections.end()
+        positions.connections.end()
         jointFreeze.connections.end()
         worker.take()?.post { $0.stop() }
         for (_, end) in exchange(&waitingCalls, with: [:]).sorted(by: { $0.key < $1.key }) { end() }

@@ -39,6 +39,7 @@ final class RemoteWorker {
     private let replicaReads: ReplicaReads
     private let recoveries: LeaderRecoveries
     let reader: RemoteLogReader
+    let topicRestores: TopicRestores
     private var image = ClusterImage.empty
     private var probeProblem: String?
     /// The problems that were logged last. Rounds that fail in the same way are logged once.
@@ -83,6 +84,7 @@ final class RemoteWorker {
         replicaReads = ReplicaReads(context: context, shards: self.shards, loop: loop)
         recoveries = LeaderRecoveries(bucket: bucket, metadata: self.shards)
         reader = RemoteLogReader(bucket: bucket)
+        topicRestores = TopicRestores(bucket: bucket, metadata: self.shards, coordinators: self.shards)
         driverParts = RoundDriver.Parts(
             nodeID: context.nodeID, clusterID: context.identity.id, settings: setup.settings, bucket: bucket,
             metadata: self.shards, participants: links)
@@ -105,6 +107,7 @@ final class RemoteWorker {
         let isRegistered = image.brokers[context.nodeID]?.registration.incarnationId == context.incarnationID
         let isController = !image.isShared || image.controllerID == context.nodeID
         driver.update(image, isController: isRegistered && isController)
+        topicRestores.update(image, isController: isRegistered && isController)
     }
 
     func upload(
@@ -139,9 +142,10 @@ final class RemoteWorker {
     var status: Status {
         let problems =
             [probeProblem].compactMap { $0 } + driver.roundProblems + [driver.collectionProblem].compactMap { $0 }
+        let restoreProblems = topicRestores.problems.values.sorted().map { "the restore of a topic waits: \($0)" }
         let warnings = store.warnings.map(\.description)
         return Status(
-            statistics: bucket.statistics, problems: problems + warnings,
+            statistics: bucket.statistics, problems: problems + restoreProblems + warnings,
             hasCollectionFailed: driver.collectionProblem != nil, damage: driver.damage)
     }
 

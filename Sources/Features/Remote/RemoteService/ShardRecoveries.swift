@@ -26,7 +26,8 @@ final class ShardRecoveries {
     private let loop: EventLoop
     private let peers: Peers<RemoteStorageService>
     private var attempts: [TopicIDPartition: Attempt] = [:]
-    private var failures: [TopicIDPartition: String] = [:]
+    /// Why the last attempt of each partition has failed.
+    private(set) var failures: [TopicIDPartition: String] = [:]
     private var nextNumber: UInt64 = 0
     private var hasEnded = false
     private var log = LimitedLogger(Logger(label: "remote"), limit: 10)
@@ -65,6 +66,8 @@ final class ShardRecoveries {
 
     private func beginAttempt(for hosted: HostedPartition, earlierFailures: Int) {
         guard !hasEnded else { return }
+        let waitsForOtherPartitions = view.image.remote[hosted.key].recovery?.finishedInEpoch == hosted.led.leaderEpoch
+        guard !waitsForOtherPartitions else { return forget(hosted.key) }
         nextNumber += 1
         let attempt = Attempt(
             number: nextNumber, hosted: hosted, partition: hosted.led, pointer: view.image.remote[hosted.key],
@@ -103,14 +106,15 @@ final class ShardRecoveries {
         loop.schedule(after: attempt.hosted.recovery.isActive ? wait : .zero) { [self] in retry(attempt) }
     }
 
+    private func forget(_ key: TopicIDPartition) {
+        attempts[key] = nil
+        failures[key] = nil
+    }
+
     private func retry(_ attempt: Attempt) {
         let key = attempt.partition.key
         guard attempts[key]?.number == attempt.number else { return }
-        guard attempt.hosted.recovery.isActive else {
-            attempts[key] = nil
-            failures[key] = nil
-            return
-        }
+        guard attempt.hosted.recovery.isActive else { return forget(key) }
         beginAttempt(for: attempt.hosted, earlierFailures: attempt.earlierFailures + 1)
     }
 }

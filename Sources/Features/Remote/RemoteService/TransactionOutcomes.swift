@@ -44,6 +44,10 @@ final class TransactionOutcomes {
         in hosted: HostedPartition, skipsDamage: Bool, completion: @escaping RemoteCompletion<Set<Int64>>
     ) {
         let image = view.image
+        // The transactions of a restored topic are those of its point, and the coordinators have gone on since.
+        if let restore = image.remote.restores[hosted.topicID], restore.phase != .finished {
+            return completion(.success(restore.committedProducers))
+        }
         // The producers of a mirrored topic, and those from before a restore, belong to another cluster.
         let open = hosted.isReadOnly ? [] : hosted.log.openTransactions.filter { $0.id >= image.remote.firstProducerID }
         guard !open.isEmpty, image.formatLevel.hasBackupPeerRequests || !image.isShared else {

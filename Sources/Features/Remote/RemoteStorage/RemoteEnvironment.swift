@@ -22,6 +22,16 @@ public protocol MetadataChannel: AnyObject {
         completion: @escaping (Reply?) -> Void)
 }
 
+extension MetadataChannel {
+    /// Makes a decision that has no reply.
+    func decide(
+        completion: @escaping RemoteCompletion<Void>,
+        _ decision: @escaping @Sendable (Controller) -> ControllerResult<Void>
+    ) {
+        decide(decision) { completion($0 == nil ? .failure(.metadataNotStored) : .success(())) }
+    }
+}
+
 extension RemoteError {
     static let metadataNotStored = RemoteError.other("the metadata cannot be stored")
 }

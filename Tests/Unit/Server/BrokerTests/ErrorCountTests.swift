@@ -221,6 +221,8 @@ import Testing
         try asker.call(ReadReplicaRequest.self)
         try asker.call(ResolveTransactionsRequest.self)
         try asker.call(JointFreezeRequest.self)
+        try asker.call(RestoreTopicRequest.self)
+        try asker.call(RestorePositionsRequest.self)
         try asker.call(DescribeLoadRequest.self)
         try asker.call(DescribeElectionsRequest.self)
         try asker.call(AlterDemotionRequest.self)

@@ -1,6 +1,7 @@
 import MartletAdminCore
 import MartletArgumentParsing
 import MartletCommandSession
+import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletMetadata
 import MartletMirrorTools
@@ -14,7 +15,8 @@ struct MirrorCreateCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "create", abstract: "Have the brokers mirror topics of another cluster, from now on",
             discussion: """
-                Topics that match later are mirrored too. A topic that this cluster has already is left alone. The brokers keep \
+                Topics that match later are mirrored too. A topic that this cluster has already is left alone, and naming \
+                one exactly is an error. The brokers keep \
                 what --from-config has for TLS and the login in the cluster's metadata.
                 """,
             examples: [
@@ -39,21 +41,46 @@ struct MirrorCreateCommand: ParsableCommand {
     func run() throws {
         let mirror = try NewMirror(name, topics: topics, source, options)
         try ClusterSession.runOnMirrors(connection) { session in
-            session.mirrorSession().create(mirror) { status in
-                let mirroredNames = status.topics.filter { !$0.isPromoted }.map(\.name)
-                session.write(
-                    output.choose(
-                        "created mirror \(mirror.name): "
-                            + (mirroredNames.isEmpty
-                                ? "no topic is mirrored yet\n" : "mirroring \(named(mirroredNames))\n"),
-                        result: "created", of: status.json)
-                )
-                for remark in status.remarks + status.contextLines {
-                    session.terminal.writeError("note: \(remark.printable)\n")
-                }
-                session.terminal.writeError("'\(session.hint("martlet mirror status"))' shows how far it is.\n")
-                session.finish()
+            refuseExistingTopics(of: mirror, session: session) { create(mirror, session: session) }
+        }
+    }
+
+    /// A pattern may match topics that are left alone, but a topic that is named has to be mirrored.
+    private func refuseExistingTopics(
+        of mirror: NewMirror, session: ClusterSession, otherwise proceed: @escaping () -> Void
+    ) {
+        let selection = mirror.settings.topics
+        let patterns = topics.flatMap { $0.split(separator: ",") }.map(String.init)
+        let names = patterns.filter { !$0.hasSuffix("*") && selection.selects($0) }.map(selection.targetName)
+        let described = session.orFail { (cluster: ClusterMetadata) in
+            let existing = names.filter { cluster.topics[$0] != nil }
+            guard !existing.isEmpty else { return proceed() }
+            session.admin.mirrors.send(MirrorCommand(.describe, mirror.name), doing: "describing a mirror") { result in
+                // If the command is run twice, the mirror's name is the error to report.
+                if case .success = result { return proceed() }
+                session.refuse(
+                    "no mirror was created: this cluster has \(listed("topic", existing)) already",
+                    advice: "A mirror never overwrites a topic. Delete it first, or add --prefix.")
             }
+        }
+        session.client.describeCluster(topics: names, completion: described)
+    }
+
+    private func create(_ mirror: NewMirror, session: ClusterSession) {
+        session.mirrorSession().create(mirror) { status in
+            let mirroredNames = status.topics.map(\.name)
+            session.write(
+                output.choose(
+                    "created mirror \(mirror.name): "
+                        + (mirroredNames.isEmpty
+                            ? "no topic is mirrored yet\n" : "mirroring \(named(mirroredNames))\n"),
+                    result: "created", of: status.json)
+            )
+            for remark in status.remarks + status.contextLines {
+                session.terminal.writeError("note: \(remark.printable)\n")
+            }
+            session.terminal.writeError("'\(session.hint("martlet mirror status"))' shows how far it is.\n")
+            session.finish()
         }
     }
 }

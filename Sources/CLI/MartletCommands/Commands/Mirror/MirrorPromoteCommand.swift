@@ -35,13 +35,17 @@ struct MirrorPromoteCommand: ParsableCommand {
     var now = false
     @Option(valueName: "SECONDS", help: "For how long the source must have taken no record.")
     var quiet: UInt16 = 3
+    @Option(valueName: "NAME", help: "Promote although this group cannot get its offsets; can be repeated.")
+    var skipGroup: [String] = []
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
         try ClusterSession.runOnMirrors(connection) { session in
-            let promotion = Promotion(of: name, topics: topics, quietMs: Int64(quiet) * 1_000, session.mirrorSession())
-            {
+            let promotion = Promotion(
+                of: name, topics: topics, quietMs: Int64(quiet) * 1_000, skippedGroups: skipGroup,
+                session.mirrorSession()
+            ) {
                 show($0, warnings: $1, session)
             }
             if now { promotion.promoteNow() } else { promotion.awaitEnd() }

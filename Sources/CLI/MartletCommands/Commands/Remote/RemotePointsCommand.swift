@@ -17,16 +17,30 @@ struct RemotePointsCommand: ParsableCommand {
             examples: [
                 Example("list the stores", "martlet remote points s3://backups/production"),
                 Example("list every restore point", "martlet remote points s3://backups/production --all"),
+                Example(
+                    "see which points have a topic", "martlet remote points s3://backups/production --topic orders"),
             ], seeAlso: ["martlet remote restore", "martlet remote verify"])
     }
 
     @Flag(help: "List every point, including the expired ones that a copy of the store has kept.")
     var all = false
+    @Option(
+        valueName: "NAME",
+        help: "Show which complete points have this topic, with a row for each topic that has had the name.")
+    var topic: String?
     @OptionGroup var options: StoreOptions
     @OptionGroup var output: OutputOptions
 
+    func validate() throws {
+        guard topic == nil || !all else { throw ValidationError("--topic and --all exclude each other") }
+    }
+
     func run() throws {
         let session = try BucketSession(options)
+        if let topic {
+            let points = try TopicPoints(of: topic, session: session)
+            return try Terminal.current().write(output.json ? points.jsonLines : points.table)
+        }
         let stores = try session.listStores().map { identity in
             let points: PointList = try session.run { $0.listPoints(of: identity.id, completion: $1) }
             let borrowers: [StoreID] = try session.run { $0.listBorrowers(of: identity.id, completion: $1) }

@@ -16,7 +16,7 @@ import MartletTextFormats
 struct RemoteRestoreCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "restore", abstract: "Make a new cluster from a restore point",
+            commandName: "restore", abstract: "Make a new cluster from a restore point, or get one topic back",
             discussion: """
                 Brings back topics, records, settings, offsets, schemas, users and queues as they were at one instant. Give \
                 it the settings of one new broker. The command stores only the metadata: in the etcd that \
@@ -26,6 +26,9 @@ struct RemoteRestoreCommand: ParsableCommand {
                 Topics keep the retention and compaction settings that were in effect, whatever the new brokers' files say.
 
                 The new cluster gets a store of its own at the same URL, so the original cluster may go on running.
+
+                With --topic NAME, the command restores only that topic, into the running cluster. It then takes no URL and \
+                has other options, which 'martlet remote restore --topic NAME --help' lists.
                 """,
             examples: [
                 Example("see what would come back", "martlet remote restore s3://backups/production --dry-run"),
@@ -33,21 +36,14 @@ struct RemoteRestoreCommand: ParsableCommand {
                 Example(
                     "restore three brokers to an earlier time",
                     "martlet remote restore s3://backups/production --config server.properties --brokers 1,2,3 --at 2h"),
-            ], seeAlso: ["martlet remote points", "martlet remote status", "martlet remote remove"])
+                Example("get a deleted topic back", "martlet remote restore --topic orders"),
+            ], variants: ["--topic": RemoteRestoreTopicCommand.self],
+            seeAlso: ["martlet remote points", "martlet remote status", "martlet remote remove"])
     }
 
     @Option(valueName: "NODES", help: "The node.id of each new broker, if the settings name an etcd.")
     var brokers: BrokersArgument?
-    @Option(
-        valueName: "TIME",
-        help: """
-            Take the last point before this time, such as 2026-12-24T18:00Z, or 2h for two hours ago. A time without a \
-            zone is in UTC. (default: now)
-            """
-    )
-    var at: String?
-    @Option(valueName: "NAME", help: "Take this restore point.")
-    var point: PointName?
+    @OptionGroup var pointOptions: PointOptions
     @Flag(help: "Also take a partial point, in which transactions may be incomplete.")
     var allowPartial = false
     @Flag(
@@ -66,16 +62,12 @@ struct RemoteRestoreCommand: ParsableCommand {
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Settings of a new broker") var broker: BrokerOptions
 
-    func validate() throws {
-        guard at == nil || point == nil else { throw ValidationError("--at and --point exclude each other") }
-    }
-
     func run() throws {
         let terminal = Terminal.current()
         let configuration = try BrokerConfiguration(try broker.configurationInput())
         let target = try target(of: configuration)
         let now: WallTime = try runEventLoop { eventLoop, finish in finish(.success(eventLoop.wallTime)) }
-        let selection = try selection(now: now)
+        let selection = try pointOptions.selection(now: now)
         let newBroker = StoppedBroker(configuration, fileSystem: RealFileSystem())
         try waitForOutcome(of: newBroker.checkRestoreTarget)
 
@@ -138,15 +130,6 @@ struct RemoteRestoreCommand: ParsableCommand {
         case (.some, let brokers?):
             return .cluster(Set(brokers.ids).sorted().map { NodeID($0) })
         }
-    }
-
-    private func selection(now: WallTime) throws -> ClusterRestore.Selection {
-        if let point { return .named(point) }
-        guard let at else { return .newest }
-        guard let time = Instant.milliseconds(at) ?? Instant.duration(at).map({ now.timestamp - $0 }) else {
-            throw ValidationError("--at \(at) is no time", hint: "For example --at 2026-12-24T18:00Z, or --at 2h.")
-        }
-        return .at(time)
     }
 
     private func waitForOutcome(of step: (EventLoop, @escaping ((any Error)?) -> Void) -> Void) throws {

@@ -181,8 +181,7 @@ enum ManageBackupHandler {
         response.completePointAgeMs = store.completePointTime.map { shard.loop.wallTime.ageMs(of: $0) } ?? -1
         response.size = remote.size
         response.recoveringPartitions = Int32(clamping: remote.recovering.count)
-        let downloads = remote.recovering.filter { !remote[$0.key].isTiered }
-        response.recoveringSize = downloads.map(\.value).reduce(0, &+)
+        response.recoveringSize = remote.recovering.keys.reduce(0) { $0 &+ remote[$1].downloadSize }
         return response
     }
 }

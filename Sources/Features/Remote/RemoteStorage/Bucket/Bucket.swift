@@ -145,6 +145,25 @@ public final class Bucket {
         getEither(key) { completion($0.flatMap { RestorePoint.decode($0, of: key) }) }
     }
 
+    /// Writes a pin, and then makes sure that its point is retained. Garbage collection deletes the expired points, and then
+    /// lists the pins. So either that listing has the pin, or this one does not retain the point.
+    ///
+    /// - Parameter dependents: the objects that are deleted with the pin if the point has expired.
+    func pin(
+        _ point: RestorePoint, of store: StoreID, at key: ObjectKey, dependents: [ObjectKey] = [],
+        completion: @escaping RemoteCompletion<Void>
+    ) {
+        let listed = orFail(completion) { [self] (points: PointList) in
+            if points.retained.contains(point.name) { return completion(.success(())) }
+            // Garbage collection could not read the manifests of this pin, and would stop for ever.
+            deleteWithDuplicates([key] + dependents) { _ in
+                completion(.failure(.other("the restore point \(point.name) has just expired: run the command again")))
+            }
+        }
+        let pinned = orFail(completion) { [self] in listPoints(of: store, completion: listed) }
+        putWithDuplicate(point.encoded, at: key, level: point.image.formatLevel, completion: pinned)
+    }
+
     // MARK: Manifests
 
     /// Reads a manifest or a page.

@@ -10,6 +10,7 @@ enum BucketLayout {
     static func data(of store: StoreID) -> ObjectKey { ObjectKey("\(store)/data") }
     static func points(of store: StoreID) -> ObjectKey { ObjectKey("\(store)/points") }
     static func pins(of store: StoreID) -> ObjectKey { ObjectKey("\(store)/pins") }
+    static func topicPins(of store: StoreID) -> ObjectKey { ObjectKey("\(store)/topic-pins") }
 
     static func point(_ name: PointName, of store: StoreID) -> ObjectKey { ObjectKey("\(points(of: store))/\(name)") }
 
@@ -20,19 +21,28 @@ enum BucketLayout {
 
 extension RemoteObjectID {
     /// `STORE/data/ROUND-RANDOM`
-    public var key: ObjectKey {
-        ObjectKey("\(BucketLayout.data(of: store))/\(round)-\(random.fixedWidthHexadecimal)")
-    }
+    public var key: ObjectKey { ObjectKey("\(BucketLayout.data(of: store))/\(name)") }
+
+    /// `STORE/topic-pins/ROUND-RANDOM`, for `TopicRestore.pin`.
+    var topicPinKey: ObjectKey { ObjectKey("\(BucketLayout.topicPins(of: store))/\(name)") }
+
+    private var name: String { "\(round)-\(random.fixedWidthHexadecimal)" }
 
     /// Returns nil for a key that Martlet has not written.
     init?(_ key: ObjectKey) {
         let segments = key.segments
         guard segments.count == 3, let store = StoreID(text: segments[0]) else { return nil }
-        let fields = segments[2].split(separator: "-")
+        self.init(name: segments[2], in: store)
+        guard self.key == key else { return nil }
+    }
+
+    /// Reads the last segment of a key.
+    init?(name: String, in store: StoreID) {
+        let fields = name.split(separator: "-")
         guard fields.count == 2, let round = Int64(fields[0]), let random = UInt64(fields[1], radix: 16) else {
             return nil
         }
         self.init(store: store, round: round, random: random)
-        guard self.key == key else { return nil }
+        guard self.name == name else { return nil }
     }
 }

@@ -9,7 +9,7 @@ import MartletObjectStorage
 ///
 /// Each later pointer was made from one of that point, and from objects that the controller has checked against that fence
 /// or a higher one. So none can refer to such an object, and a collection may pause, crash or run twice. It writes nothing,
-/// and therefore works in a full store.
+/// and therefore works in a full store. The pointers of a restored topic are the exception, which `TopicPins` covers.
 ///
 /// Damage does not stop it, because the repair may need the space. It only keeps more: the expired points of
 /// `OlderCopySearch`, and all that an unreadable manifest may refer to.
@@ -32,6 +32,8 @@ public final class GarbageCollection {
     private let expiredPoints: [PointName]
     private let presentImage: ClusterImage
     private let scan: ReferenceScan
+    /// The first point of the scope, once it has been read.
+    private var oldestPoint: RestorePoint?
 
     init(of store: RemoteStore, after round: RoundOutcome, bucket: Bucket) {
         let points = round.earlierPoints.all
@@ -65,9 +67,7 @@ public final class GarbageCollection {
     }
 
     private func scanPin(of borrower: StoreID, done: @escaping RemoteCompletion<Void>) {
-        let key = BucketLayout.pin(of: borrower, in: store.id)
-        let read = orFail(done) { [scan] (pin: RestorePoint) in scan.add(pin.image, from: key, completion: done) }
-        bucket.readPoint(at: key, completion: read)
+        scan.addPin(at: BucketLayout.pin(of: borrower, in: store.id), completion: done)
     }
 
     /// - Parameter fence: that of the point which was scanned last.
@@ -82,6 +82,7 @@ public final class GarbageCollection {
         }
         let key = BucketLayout.point(name, of: store.id)
         let read = orFail(completion) { [self] (point: RestorePoint) in
+            if oldestPoint == nil { oldestPoint = point }
             let scanned = orFail(completion) { [self] in
                 scanPoints(names.dropFirst(), fence: point.fence, completion: completion)
             }
@@ -113,7 +114,11 @@ public final class GarbageCollection {
             if let oldest = points.retained.first(where: { !kept.contains($0) }), oldest.round < floor {
                 return completion(.failure(.other("the expired restore point \(oldest) is still listed")))
             }
-            scanPins(completion: completion)
+            let topicPins = TopicPins(store: store.id, bucket: bucket, floor: oldestPoint, present: presentImage)
+            let scanned = orFail(completion) { [scan] in
+                topicPins.add(to: scan, deletesObsolete: kept.isEmpty, completion: completion)
+            }
+            scanPins(completion: scanned)
         }
         let deleted = orFail(completion) { [self] in bucket.listPoints(of: store.id, completion: listed) }
         let keys = expiredPoints.filter { !kept.contains($0) }.map { BucketLayout.point($0, of: store.id) }

@@ -75,6 +75,13 @@ final class ReferenceScan {
         order.compactMap { packs[$0] }.forEach(limit: Self.parallelObjects, readManifests, completion: completion)
     }
 
+    /// Reads a pin, and adds its image.
+    func addPin(at key: ObjectKey, completion: @escaping RemoteCompletion<Void>) {
+        let read = orFail(completion) { [self] (pin: RestorePoint) in add(pin.image, from: key, completion: completion)
+        }
+        bucket.readPoint(at: key, completion: read)
+    }
+
     /// Reads manifests of one pack with one request.
     private func readManifests(at locations: [ObjectRange], done: @escaping RemoteCompletion<Void>) {
         let key = locations[0].object.key

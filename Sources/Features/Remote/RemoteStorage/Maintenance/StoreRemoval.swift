@@ -23,7 +23,8 @@ public struct StoreRemoval {
                 let reason = "the store was written recently, so a cluster may still use it. If none does, add --force"
                 return completion(.failure(.other(reason)))
             }
-            deletePoints(points, completion: orFail(completion) { deleteData(completion: completion) })
+            let unpinned = orFail(completion) { deleteData(completion: completion) }
+            deletePoints(points, completion: orFail(completion) { deleteTopicPins(completion: unpinned) })
         }
         checkForPins(completion: orFail(completion) { bucket.listPoints(of: identity.id, completion: listed) })
     }
@@ -53,6 +54,13 @@ public struct StoreRemoval {
             completion(.failure(.other(reason)))
         }
         bucket.listBorrowers(of: identity.id, completion: listed)
+    }
+
+    private func deleteTopicPins(completion: @escaping RemoteCompletion<Void>) {
+        let listed = orFail(completion) { (pins: [RemoteObjectID]) in
+            bucket.deleteWithDuplicates(pins.map(\.topicPinKey), completion: completion)
+        }
+        bucket.listTopicPins(of: identity.id, completion: listed)
     }
 
     /// It tries all stores, because an identity that is corrupt does not name the one from which it was restored.

@@ -87,7 +87,7 @@ public final class LeaderRecoveries {
         completion: @escaping RemoteCompletion<Void>
     ) {
         guard let pending = pointer.recovery else {
-            return decide(completion: completion) {
+            return metadata.decide(completion: completion) {
                 $0.beginRecovery(of: partition.key, leaderEpoch: partition.leaderEpoch)
             }
         }
@@ -130,15 +130,8 @@ public final class LeaderRecoveries {
 
     private func endRecovery(of partition: LedPartition, hasRecords: Bool, completion: @escaping RemoteCompletion<Void>)
     {
-        decide(completion: completion) { controller in
+        metadata.decide(completion: completion) { controller in
             controller.endRecovery(of: partition.key, leaderEpoch: partition.leaderEpoch, hasRecords: hasRecords)
         }
-    }
-
-    private func decide(
-        completion: @escaping RemoteCompletion<Void>,
-        _ decision: @escaping @Sendable (Controller) -> ControllerResult<Void>
-    ) {
-        metadata.decide(decision) { completion($0 == nil ? .failure(.metadataNotStored) : .success(())) }
     }
 }

@@ -47,7 +47,8 @@ final class LogDownload {
     private func end(with result: Result<Void, RemoteError>) {
         // An earlier attempt may have skipped records, even if this one has not.
         let outcome = Outcome(
-            fitsPointer: salvage == nil || pointer.isTiered, lacksMarkers: salvage?.lacksMarkers ?? false)
+            fitsPointer: pointer.fitsLog(afterSkippingDamage: salvage != nil),
+            lacksMarkers: salvage?.lacksMarkers ?? false)
         completion.take()?(result.map { outcome })
     }
 
@@ -150,4 +151,9 @@ final class LogDownload {
         }
         bucket.getBatches(in: extent.offsets, at: extent.location, completion: downloaded)
     }
+}
+
+extension RemotePointer {
+    /// Whether a recovered log has exactly these records. A tiered partition skips damage by replacing its pointer.
+    func fitsLog(afterSkippingDamage hasSkipped: Bool) -> Bool { !hasSkipped || isTiered }
 }

@@ -133,25 +133,17 @@ public struct ClusterRestore {
         bucket.write(identity, level: image.formatLevel, completion: created)
     }
 
-    /// Garbage collection deletes the expired points, and then lists the pins. Here the order is the opposite. So
-    /// either that listing has the pin, or this one does not retain the point.
     private func pin(_ point: RestorePoint, for borrower: StoreID, completion: @escaping RemoteCompletion<Void>) {
         if PlantedBug.restoreWithoutPin.isOn { return completion(.success(())) }
-        let key = BucketLayout.pin(of: borrower, in: store)
-        let listed = orFail(completion) { (points: PointList) in
-            if points.retained.contains(point.name) { return completion(.success(())) }
-            // Garbage collection could not read the manifests of this pin, and would stop for ever.
-            bucket.deleteWithDuplicates([key, BucketLayout.identity(of: borrower)]) { _ in
-                completion(.failure(.other("the restore point \(point.name) has just expired: run the command again")))
-            }
-        }
-        let pinned = orFail(completion) { bucket.listPoints(of: store, completion: listed) }
-        bucket.putWithDuplicate(point.encoded, at: key, level: point.image.formatLevel, completion: pinned)
+        bucket.pin(
+            point, of: store, at: BucketLayout.pin(of: borrower, in: store),
+            dependents: [BucketLayout.identity(of: borrower)],
+            completion: completion)
     }
 }
 
 extension ClusterRestore.Selection {
-    fileprivate func includes(_ point: PointName) -> Bool {
+    func includes(_ point: PointName) -> Bool {
         switch self {
         case .newest: true
         case .at(let time): point.time <= time

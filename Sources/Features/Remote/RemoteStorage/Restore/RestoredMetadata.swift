@@ -46,6 +46,10 @@ struct RestoredMetadata {
         var records = target.brokers.map(registration)
         for record in original.snapshotRecords() {
             switch record {
+            case .remote(.topicRestore(let topicID, var restore)) where restore.phase != .finished:
+                // The new cluster finishes the restore. A complete point has its positions.
+                restore.phase = .downloading
+                records.append(.remote(.topicRestore(topicID, restore)))
             case .brokerRegistration, .demotion, .producerIds, .remote:
                 break
             case .partition(var partition):
@@ -116,14 +120,20 @@ struct RestoredMetadata {
             let count = min(max(replicas.count, 1), brokers.count)
             replicas = (0..<count).map { brokers[(turn + $0) % brokers.count] }
         }
-        // A single broker may have restarted after the point, and taken its epochs from the clock.
-        let clockEpoch = original.isShared ? 0 : LeaderEpoch.lowest(at: WallTime(timestamp: store.creationTime))
         var restored = PartitionState(
             replicas: replicas, directories: replicas.map { _ in .zero }, inSyncReplicas: [], leader: .none,
-            leaderEpoch: max(LeaderEpoch(state.leaderEpoch.rawValue &+ Self.skippedEpochs), clockEpoch),
+            leaderEpoch: Self.leaderEpoch(
+                after: state.leaderEpoch, in: original, now: WallTime(timestamp: store.creationTime)),
             partitionEpoch: state.partitionEpoch &+ Self.skippedEpochs)
         restored.lastKnownLeader = replicas[0]
         return restored
+    }
+
+    /// An epoch above all that a partition may have had since a point with this metadata.
+    static func leaderEpoch(after epoch: LeaderEpoch, in original: ClusterImage, now: WallTime) -> LeaderEpoch {
+        // A single broker may have restarted after the point, and taken its epochs from the clock.
+        let clockEpoch = original.isShared ? 0 : LeaderEpoch.lowest(at: now)
+        return max(LeaderEpoch(epoch.rawValue &+ skippedEpochs), clockEpoch)
     }
 
     private var pointers: [PointerChange] {
@@ -141,7 +151,9 @@ struct RestoredMetadata {
             }
             // A partition without records has nothing to wait for.
             guard end > 0 else { return PointerChange(partition, to: RemotePointer()) }
-            let mayLackMarkers = !point.name.isComplete || ends[partition] != nil || areCoordinatorsDamaged
+            let mayLackMarkers =
+                !point.name.isComplete || ends[partition] != nil || areCoordinatorsDamaged
+                || original.remote.isRestoring(partition.topicID)
             pointer.recovery = PendingRecovery(abortsTransactions: mayLackMarkers, minimumEndOffset: end)
             pointer.recovery?.skipsDamage = damagedPartitions.contains(partition)
             return PointerChange(partition, to: pointer)

@@ -26,6 +26,7 @@ public struct RestoredRetention: Sendable {
         var configuration: TopicConfiguration { stored.overridden(by: addedSettings) }
     }
 
+    static let unlimitedRetention = [TopicKey.retentionMs.name: "-1", TopicKey.retentionBytes.name: "-1"]
     /// The highest valid value, which is about 4,000 years.
     private static let unlimitedMinutes = Int64(Int32.max)
 
@@ -51,8 +52,7 @@ public struct RestoredRetention: Sendable {
     public mutating func keep(_ expired: [ExpiredRecords], pointAgeMs: Int64) {
         let names = Set(expired.map(\.topic))
         for index in topics.indices where names.contains(topics[index].name) {
-            topics[index].addedSettings[TopicKey.retentionMs.name] = "-1"
-            topics[index].addedSettings[TopicKey.retentionBytes.name] = "-1"
+            topics[index].addedSettings.merge(Self.unlimitedRetention) { _, unlimited in unlimited }
         }
         offsetsMinutes = offsetsMinutes.map { min($0 + pointAgeMs / 60_000 + 1, Self.unlimitedMinutes) }
     }

@@ -15,13 +15,19 @@ struct CutComparison {
     /// Whether the bucket has every backed-up partition exactly as it was at the cut.
     var isExact: Bool { problems.isEmpty && !hasRecoveries }
 
-    /// - Parameter image: has the leaders of just after the cut, and the pointers of the end.
-    init(_ cuts: [ReportedCut], with image: ClusterImage) {
-        hasRecoveries = image.remote.recovering.keys.contains { image.isBackedUp($0.topicID) }
+    /// - Parameters:
+    ///   - image: has the leaders of just after the cut, and the pointers of the end.
+    ///   - downloading: the restored topics that had their positions before the cut. One that still does not serve is exactly
+    ///     what its pointers say, so a long restore does not make all points partial.
+    init(_ cuts: [ReportedCut], with image: ClusterImage, downloading: Set<UUID> = []) {
+        let unchanged = downloading.filter(image.remote.isRestoring)
+        hasRecoveries = image.remote.recovering.keys.contains {
+            image.isBackedUp($0.topicID) && !unchanged.contains($0.topicID)
+        }
         let reported = Dictionary(cuts.map { ($0.partition, $0.offsets) }) { first, _ in first }
         var withoutLeader: [TopicIDPartition] = []
         var notUploaded: [TopicIDPartition] = []
-        for topic in image.topics.all.sorted(by: { $0.name < $1.name }) {
+        for topic in image.topics.all.sorted(by: { $0.name < $1.name }) where !unchanged.contains(topic.id) {
             // A topic whose uploads are turned off falls ever further behind, and must not make all points partial.
             let isBackedUp = image.isBackedUp(topic.id) && !image.isCopyingDisabled(topic.id)
             for (key, state) in zip(topic.partitionKeys, topic.partitions) {

@@ -51,6 +51,8 @@ final class Round {
     private var participants: [BrokerImage] = []
     /// Whether there was an instant at which all brokers were frozen.
     private var hasOneInstant = false
+    /// The restored topics that had their positions when the round began, and did not serve yet.
+    private var downloadingTopics: Set<UUID> = []
     private var retentionDefaults: [NodeID: RetentionDefaults] = [:]
     /// How long each participant has taken for the last step.
     private var responseTimes: [NodeID: Interval] = [:]
@@ -89,6 +91,7 @@ final class Round {
         } then: { [self] image in
             number = (image.remote.store?.round ?? 0) + 1
             participants = image.brokers.values.filter { takesPart($0, in: image) }.sorted { $0.id < $1.id }
+            downloadingTopics = Set(image.remote.restores.filter { $0.value.phase == .downloading }.keys)
             compareIfNeeded(image) { [self] in takeCut(formatLevel: image.formatLevel) }
         }
     }
@@ -196,7 +199,7 @@ final class Round {
 
     private func writePoint(after responses: [StepResponse], imageAtCut: ClusterImage, imageAtEnd: ClusterImage) {
         let image = RestorePoint.image(atCut: imageAtCut, atEnd: imageAtEnd)
-        let comparison = CutComparison(responses.flatMap(\.cuts), with: image)
+        let comparison = CutComparison(responses.flatMap(\.cuts), with: image, downloading: downloadingTopics)
         problems += comparison.problems
         let repaired = driver.damage.apply(responses.flatMap(\.damage), image: imageAtEnd)
         let obstacle = driver.damage.obstacleToCompletePoint

@@ -34,6 +34,17 @@ import Testing
         #expect(!compare(cut: 2..<9, pointer: pointer).isExact)
     }
 
+    @Test func aRestoredTopicThatHadItsPositionsBeforeTheCutLeavesThePointComplete() {
+        var pointer = Samples.pointer(2..<9)
+        pointer.recovery = PendingRecovery(abortsTransactions: true)
+        let pin = RemoteObjectID(store: Samples.storeID, round: 1, random: 1)
+        var restore = TopicRestore(sourceName: "orders", point: "", pin: pin, committedProducers: [])
+        restore.phase = .downloading
+        let image = Samples.image([Samples.record(of: pointer), .remote(.topicRestore(Samples.topicID, restore))])
+        #expect(CutComparison([], with: image, downloading: [Samples.topicID]).isExact)
+        #expect(!CutComparison([], with: image).isExact)
+    }
+
     @Test func aTopicThatIsDeletedDuringTheRoundMakesThePointPartial() {
         let removal = MetadataRecord.topicRemoval(TopicRemovalRecord(topicId: Samples.topicID))
         #expect(!compare(cut: 2..<9, pointer: Samples.pointer(2..<9), [removal]).isExact)

@@ -94,6 +94,20 @@ import Testing
         #expect(hasOlderPoint == isTiered)
     }
 
+    /// The present fence has passed the pin, but a later collection may scan only the floor, whose fence has not.
+    @Test func thePinOfARestoredTopicKeepsTheObjectsOfAnExpiredPoint() {
+        let world = World()
+        let source = world.writePoint(round: 1)
+        world.writePoint(round: 2)
+        world.upload(round: 4)
+        let key = RemoteObjectID(store: Samples.storeID, round: 3, random: 1).topicPinKey
+        world.store.put(source.encoded, at: key) { _ in }
+        world.finishRequests()
+        world.collect()
+        #expect(world.storedRounds == [1, 2])
+        #expect(world.store.objects[key] != nil)
+    }
+
     @Test func aLostManifestKeepsOnlyWhatItMayReferTo() throws {
         let world = World()
         for round: Int64 in [1, 4] { world.upload(round: round) }

@@ -1,0 +1,172 @@
+import MartletBytes
+import MartletClocks
+import MartletConfiguration
+import MartletKafkaMessages
+import MartletMetadata
+import MartletPlainText
+
+/// The topic that a restore creates, and all that does not come back as it was.
+public struct TopicRestorePlan: Sendable {
+    /// These settings belong to a mirror or a move of the original topic.
+    private static let droppedKeys: [TopicKey] = [
+        .mirrorOrigins, .leaderReplicationThrottledReplicas, .followerReplicationThrottledReplicas,
+    ]
+    private static let mostWarnings = 1_000
+
+    let request: RestoreTopicRequest
+    let backup: TopicBackup
+    /// The cluster's metadata and time when the plan was made.
+    let present: ClusterImage
+    let now: WallTime
+    /// The groups that have another type now than at the point.
+    let skippedGroups: Set<String>
+    /// What the search for the point has found.
+    let historyWarnings: [String]
+
+    public var point: PointName { backup.point.name }
+    var original: ClusterImage { backup.point.image }
+
+    private var originalReplicationFactor: Int {
+        backup.topic.partitions.map { $0.replicas.count - $0.addingReplicas.count }.max() ?? 1
+    }
+
+    var replicationFactor: Int16 {
+        let brokerCount = present.isShared ? present.brokers.count : 1
+        return Int16(clamping: min(originalReplicationFactor, brokerCount))
+    }
+
+    /// The topic's own settings, and the retention that it had from its brokers where their defaults have changed since.
+    ///
+    /// - Parameter defaults: those that a new topic gets now.
+    func settings(over defaults: TopicSettings) -> [String: String] {
+        var settings = original.configuration(of: .topic(backup.topic.name))
+        for key in Self.droppedKeys { settings[key.name] = nil }
+        let added =
+            RestoredRetention(of: backup.point).topics.first { $0.name == backup.topic.name }?.addedSettings ?? [:]
+        let clusterDefaults = original.topicSettings(BrokerSettings(), brokerId: .none)
+        for key in TopicKey.cleanupKeys {
+            let ofCluster = clusterDefaults.effective(key)
+            let inherited = ofCluster.source == .defaultValue ? nil : ofCluster.text
+            guard let earlier = added[key.name] ?? settings[key.name] ?? inherited else { continue }
+            if settings[key.name] != nil || earlier != defaults.effective(key).text { settings[key.name] = earlier }
+        }
+        if request.keepsExpired, !backup.expired.isEmpty {
+            settings.merge(RestoredRetention.unlimitedRetention) { _, unlimited in unlimited }
+        }
+        return settings
+    }
+
+    private var positions: [RestorePositionsRequest] { backup.positions.filter { !skippedGroups.contains($0.groupId) } }
+
+    var shareGroups: [String] { positions.filter(\.isShareGroup).map(\.groupId) }
+
+    func summary(settings: [String: String]) -> RestoreTopicResponse.TopicRestorePlan {
+        let partitions = backup.topic.partitionKeys.map { key in
+            let pointer = original.remote[key]
+            return RestoreTopicResponse.PlannedPartition(
+                startOffset: pointer.offsets.lowerBound, endOffset: pointer.offsets.upperBound, size: pointer.size)
+        }
+        let sortedSettings = settings.sorted { $0.key < $1.key }
+        let warnings = [historyWarnings, topicWarnings, recordWarnings, damageWarnings, groupWarnings].flatMap { $0 }
+        let omitted = warnings.count - Self.mostWarnings
+        return RestoreTopicResponse.TopicRestorePlan(
+            replicationFactor: replicationFactor, partitions: partitions,
+            settings: sortedSettings.map { RestoreTopicResponse.PlannedSetting(name: $0.key, value: $0.value) },
+            consumerGroups: positions.filter { !$0.isShareGroup }.map(\.groupId), shareGroups: shareGroups,
+            warnings: omitted > 0 ? warnings.dropLast(omitted) + ["There are \(omitted) more warnings."] : warnings)
+    }
+
+    // MARK: Warnings
+
+    private var topicWarnings: [String] {
+        var warnings: [String] = []
+        if replicationFactor < originalReplicationFactor {
+            warnings.append(
+                "The topic had \(originalReplicationFactor) replicas, but the cluster has fewer brokers now.")
+        }
+        if request.newName != request.topic {
+            warnings.append(
+                "ACLs and the subjects of schemas go by name. Those of \(request.topic) are not copied to \(request.newName)."
+            )
+        }
+        let patterns = Set(original.acls.patterns(covering: .topic, Name(request.topic)))
+        let removedCount = original.acls.all.count { patterns.contains($0.pattern) && !present.acls.contains($0) }
+        if removedCount > 0 {
+            warnings.append(
+                "The topic has lost \(counted(removedCount, "ACL")) since the point. ACLs are not restored.")
+        }
+        if original.mirrors.topics[backup.topic.id]?.isPromoted == false {
+            warnings.append("The topic was mirrored. The restored one is not, and takes records.")
+        }
+        return warnings
+    }
+
+    private var recordWarnings: [String] {
+        var warnings: [String] = []
+        if backup.hasOpenTransactions {
+            warnings.append("Transactions that had not committed at the point are aborted in this topic.")
+        }
+        for key in backup.topic.partitionKeys {
+            let missing = original.remote[key].offsets.upperBound..<backup.endOffset(of: key)
+            if !missing.isEmpty { warnings.append("\(place(missing, of: key)) were not backed up.") }
+        }
+        if let expired = backup.expired.first {
+            let consequence =
+                request.keepsExpired
+                ? "The topic's retention is turned off to keep them"
+                : "Retention will delete them, unless you add --keep-expired"
+            warnings.append("Up to \(byteCountText(expired.size)) of the records have expired. \(consequence).")
+        }
+        return warnings
+    }
+
+    private var damageWarnings: [String] {
+        var warnings: [String] = []
+        for key in backup.topic.partitionKeys {
+            guard let loss = backup.losses[key] else { continue }
+            warnings += loss.ranges.map { "\(place($0.offsets, of: key)) are skipped: \($0.error)." }
+            warnings += loss.abortedTransactions.map {
+                "The transaction at offset \($0) of partition \(key.partition) is aborted, since its marker may be lost."
+            }
+        }
+        warnings += backup.damagedGroupLogs.map {
+            "\(original.topics.name(of: $0)) is damaged, so its groups get no positions."
+        }
+        warnings += backup.damagedTransactionLogs.map {
+            "\(original.topics.name(of: $0)) is damaged, so a transaction that was committing may be incomplete."
+        }
+        return warnings
+    }
+
+    private var groupWarnings: [String] {
+        var warnings = skippedGroups.sorted().map { "The group \($0) has another type now, and gets no position." }
+        for group in shareGroups {
+            let earlier = original.ownSettings(ofGroup: group)
+            let current = present.ownSettings(ofGroup: group)
+            if current != earlier {
+                let change =
+                    current.isEmpty ? "has lost its settings, and gets them back" : "has other settings now, which stay"
+                warnings.append("The share group \(group) \(change).")
+            }
+            let settings = current.isEmpty ? earlier : current
+            let letters = settings[GroupSetting.errorsDeadletterqueueTopicName.name, default: ""]
+            if !letters.isEmpty, present.topics[letters] == nil {
+                warnings.append("The dead-letter topic \(letters) of \(group) does not exist. Restore it first.")
+            }
+        }
+        return warnings
+    }
+
+    private func place(_ offsets: Range<Int64>, of key: TopicIDPartition) -> String {
+        "The offsets \(offsets.lowerBound) to \(offsets.upperBound - 1) of partition \(key.partition)"
+    }
+}
+
+extension ClusterImage {
+    /// A group's settings, without the one that marks them as a mirror's.
+    func ownSettings(ofGroup group: String) -> [String: String] {
+        configuration(of: ConfigurationResource(kind: .group, name: Name(group))).filter {
+            $0.key != GroupSetting.shareMirror.name
+        }
+    }
+}

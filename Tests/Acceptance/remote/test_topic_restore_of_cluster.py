@@ -1,0 +1,160 @@
+"""`martlet remote restore --topic` on three brokers with three shards each, TLS, logins and ACLs, under kills."""
+
+import contextlib
+import json
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from confluent_kafka import TopicPartition
+
+from testkit import backups
+from testkit.backups import Backup, committed, numbers, produce, read
+from testkit.certificates import Identity
+from testkit.cli import Terminal
+from testkit.clients import Background
+from testkit.clusters import Etcd
+from testkit.sasl import jaas
+from testkit.secured import AUTHORIZER, Secured, password_of
+from testkit.waiting import wait_until
+
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
+
+PARTITIONS = 6
+RECORDS = 5_000
+POSITION = 3_000
+RESTORE = ("remote", "restore", "--topic", "orders")
+USERS = {f"user_{name}": password_of(name) for name in ("admin", "broker", "stranger")}
+SETTINGS = AUTHORIZER | {
+    "martlet.shards": 3,
+    "default.replication.factor": 3,
+    "min.insync.replicas": 2,
+    "group.initial.rebalance.delay.ms": 0,
+    "inter.broker.listener.name": "SASL_SSL",
+    "sasl.enabled.mechanisms": "PLAIN",
+    "sasl.mechanism.inter.broker.protocol": "PLAIN",
+    "listener.name.sasl_ssl.plain.sasl.jaas.config": jaas(
+        "Plain", username="broker", password=password_of("broker"), **USERS
+    ),
+}
+
+
+class SecuredCluster:
+    def __init__(self, folder, etcd):
+        self.backup = Backup.in_directory(folder / "bucket", interval_ms=1_000)
+        authority = Identity(folder)
+        self.brokers = []
+        for node in (1, 2, 3):
+            own = {"node.id": node, "martlet.metadata.store": etcd.store, "martlet.audit.file": folder / f"audit-{node}"}
+            settings = SETTINGS | self.backup.settings | own
+            self.brokers.append(Secured(folder / f"broker-{node}", settings, ["SASL_SSL"], authority))
+        self.address = ",".join(broker.address_of("SASL_SSL") for broker in self.brokers)
+        self.client_settings = self.login("admin")
+
+    def login(self, user):
+        return self.brokers[0].client(user=user) | {"sasl.mechanism": "PLAIN", "bootstrap.servers": self.address}
+
+    def call(self, *arguments):
+        return self.brokers[0].call(*arguments, client=self.client_settings)
+
+    def restoring(self):
+        return Terminal(*RESTORE, "--command-config", self.brokers[0].file(self.client_settings))
+
+    def metadata(self):
+        return backups.producer(self).list_topics(timeout=60)
+
+    def kill(self, node):
+        """Returns the broker when the others have noticed."""
+        self.brokers[node - 1].kill()
+        wait_until(lambda: node not in self.metadata().brokers)
+        return self.brokers[node - 1]
+
+
+@pytest.fixture
+def cluster(request, tmp_path):
+    with contextlib.ExitStack() as stack:
+        made = SecuredCluster(tmp_path, stack.enter_context(Etcd(tmp_path)))
+        request.node.brokers = [stack.push(broker) for broker in made.brokers]
+        with ThreadPoolExecutor() as pool:
+            list(pool.map(Secured.start, made.brokers))
+        yield made
+
+
+@contextlib.contextmanager
+def running_member(cluster, protocol):
+    """Yields the places of the records that it gets. Without an offset it would skip to the end."""
+    settings = {"group.protocol": protocol, "auto.offset.reset": "latest", "topic.metadata.refresh.interval.ms": 300}
+    member = backups.consumer(cluster, protocol, **settings)
+    member.subscribe(["orders", "other"])
+    places = set()
+    is_ending = threading.Event()
+
+    def consume():
+        while not is_ending.is_set():
+            records = member.consume(1_000, 0.2)
+            places.update((each.topic(), each.partition(), each.offset()) for each in records if not each.error())
+        member.close()
+
+    thread = Background(consume)
+    try:
+        wait_until(lambda: places)
+        yield places
+    finally:
+        is_ending.set()
+        thread.finish()
+
+
+def test_running_groups_get_every_unread_record_although_everything_is_killed(cluster, tmp_path):
+    groups = ["classic", "consumer"]
+    cluster.call("topic", "create", "orders", "other", "--partitions", str(PARTITIONS))
+    produce(cluster, "other", numbers(0, 3))
+    for partition in range(PARTITIONS):
+        produce(cluster, "orders", [*numbers(1, RECORDS), f"<intact {partition}>"], partition)
+    for group in groups:
+        offsets = [TopicPartition("orders", partition, POSITION) for partition in range(PARTITIONS)]
+        with contextlib.closing(backups.consumer(cluster, group)) as client:
+            client.commit(offsets=[*offsets, TopicPartition("other", 0, 1)], asynchronous=False)
+    before = [read(cluster, "orders", partition) for partition in range(PARTITIONS)]
+    cluster.call("remote", "checkpoint")
+    cluster.call("topic", "delete", "orders")
+    for group in groups:
+        backups.commit(cluster, group, "other", 2)
+    cluster.call("acl", "GRANT")
+    denied = cluster.brokers[0].run(*RESTORE, "--dry-run", client=cluster.login("stranger"))
+    assert "CLUSTER_AUTHORIZATION_FAILED" in denied.stderr
+
+    with running_member(cluster, "classic") as classic, running_member(cluster, "consumer") as modern:
+        # One partition cannot be downloaded, and no coordinator can write.
+        cluster.backup.overwrite(b"<intact 0>", b"<broken 0>")
+        controller = cluster.metadata().controller_id
+        absent = cluster.kill(controller % 3 + 1)
+        cluster.call("config", "set", "--topic", "__consumer_offsets", "min.insync.replicas=3")
+        with cluster.restoring() as terminal:
+            terminal.read_until("waiting: ")
+            terminal.read_until("the coordinator of group")
+        assert not cluster.metadata().topics["orders"].partitions
+        former_controller = cluster.kill(controller)
+        absent.start()
+        cluster.call("config", "unset", "--topic", "__consumer_offsets", "min.insync.replicas")
+        wait_until(lambda: cluster.metadata().topics["orders"].partitions)
+        former_controller.start()
+        cluster.call("remote", "checkpoint")
+
+        with cluster.restoring() as terminal:
+            terminal.read_until("orders-0 cannot recover")
+            cluster.kill(cluster.metadata().topics["orders"].partitions[1].leader).start()
+            assert classic == modern == {("other", 0, 2)}
+            cluster.backup.overwrite(b"<broken 0>", b"<intact 0>")
+            terminal.read_until("restored orders", within=120)
+        unread = {("orders", partition, offset) for partition in range(PARTITIONS) for offset in range(POSITION, RECORDS)}
+        expected = unread | {("other", 0, 2)}
+        wait_until(lambda: classic == modern == expected, 120, what=lambda: (len(classic), len(modern)))
+
+    assert [committed(cluster, group, "other") for group in groups] == [[2], [2]]
+    cluster.kill(cluster.metadata().topics["orders"].partitions[0].leader)
+    assert [read(cluster, "orders", partition) for partition in range(PARTITIONS)] == before
+    produce(cluster, "orders", ["later"])
+    cluster.backup.verify("--read", "--point", json.loads(cluster.call("remote", "checkpoint", "--json"))["point"])
+    audit = "".join(path.read_text() for path in tmp_path.glob("audit-*")).splitlines()
+    (line,) = [line for line in audit if "restore topic orders" in line]
+    assert "User:admin" in line
