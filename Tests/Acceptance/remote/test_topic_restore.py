@@ -167,7 +167,7 @@ def test_what_cannot_be_restored_is_said_beforehand(broker, backup):
     back_up_and_delete(broker)
     assert "not backed up" in refusal(broker, "--topic", "scratch", "--as", "copy")
     assert "whole cluster" in refusal(broker, "--as", "_schemas")
-    call(broker, "config", "set", "--broker", "default", "martlet.topic.name.pattern=orders|.*billing")
+    call(broker, "config", "set", "--broker", "default", "martlet.topic.policy.name.pattern=orders|.*billing")
     assert "pattern" in refusal(broker, "--as", "copy", "--dry-run")
     call(broker, "group", "delete", "billing")
     call(broker, "queue", "create", "billing")

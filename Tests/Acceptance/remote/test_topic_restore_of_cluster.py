@@ -119,7 +119,7 @@ def test_running_groups_get_every_unread_record_although_everything_is_killed(cl
     cluster.call("topic", "delete", "orders")
     for group in groups:
         backups.commit(cluster, group, "other", 2)
-    cluster.call("acl", "GRANT")
+    cluster.call("acl", "grant", "stranger", "reader", "orders", "--cluster")
     denied = cluster.brokers[0].run(*RESTORE, "--dry-run", client=cluster.login("stranger"))
     assert "CLUSTER_AUTHORIZATION_FAILED" in denied.stderr
 
