@@ -12,7 +12,7 @@ struct ModuleGraph {
         "JSONSchemas", "KerberosPrincipals", "LagHistory", "MirrorController", "OpenIDConnect",
         "LogStorage", "MartletConfiguration", "Metadata", "Mirroring", "ObjectStorage", "Quotas", "Records",
         "RemoteStorage", "Replication", "SASL", "SchemaCore", "SchemaRegistry", "ShareDelivery",
-        "ClientTelemetry", "OTLPMetrics", "Scrubbing",
+        "ClientTelemetry", "OTLPMetrics", "RestartSafety", "Scrubbing",
         "TransactionCoordinator",
         "WriteAheadLog",
         "Declarations",

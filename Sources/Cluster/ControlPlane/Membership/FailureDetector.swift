@@ -72,6 +72,9 @@ final class FailureDetector {
 
     private var sortedLinks: [PeerLink] { links.values.sorted { $0.peer.id < $1.peer.id } }
 
+    /// The active brokers whose machines refuse connections to their ports.
+    var refusingBrokers: Set<NodeID> { Set(links.filter(\.value.isRefusing).keys) }
+
     /// Whether there is a connection to every active broker.
     var reachesAll: Bool { links.values.allSatisfy(\.isOpen) }
 

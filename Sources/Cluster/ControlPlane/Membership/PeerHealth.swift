@@ -47,6 +47,8 @@ struct PeerHealth {
     private var state = State.unknown
     /// Whether the process may have ended a moment ago.
     var isInDoubt: Bool { state == .lost || state == .suspected || state == .unreachable }
+    /// Whether the last attempt to connect was refused.
+    var isRefusing: Bool { state == .suspected || state == .unreachable }
     private var backoff = Backoff(initial: PeerHealth.shortestWait, maximum: PeerHealth.longestWait)
 
     mutating func handle(_ event: Event) -> Reaction {

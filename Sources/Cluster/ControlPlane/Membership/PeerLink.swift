@@ -64,6 +64,7 @@ final class PeerLink {
     private var health = PeerHealth()
     /// Whether the broker's process may have ended a moment ago.
     var isInDoubt: Bool { health.isInDoubt }
+    var isRefusing: Bool { health.isRefusing }
     /// Where the last attempt went to. The first attempt after a loss goes there without a lookup, which would take time. It is also
     /// used if a lookup fails, since the name of a broker may end with its process.
     private var address: SocketAddress?
