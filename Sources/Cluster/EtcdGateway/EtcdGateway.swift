@@ -1,7 +1,7 @@
 public import MartletEtcdStore
 public import MartletHTTPClient
 public import MartletRuntime
-package import MartletTextFormats
+import MartletTextFormats
 
 /// Talks to etcd over its HTTP gateway. A request that gets no response makes the next one go to another endpoint.
 public final class EtcdGateway: EtcdClient {

@@ -1,4 +1,4 @@
-package import MartletTextFormats
+import MartletTextFormats
 
 /// A member of an etcd cluster.
 package struct EtcdMember: Sendable, Equatable {

@@ -1,6 +1,7 @@
 import MartletAdminCore
 import MartletBrokerCore
 import MartletBytes
+import MartletCollections
 import MartletConfiguration
 import MartletController
 import MartletKafkaClientCore

@@ -5,6 +5,7 @@ import MartletLogStorage
 import MartletMetadata
 import MartletPartitions
 import MartletRemoteStorage
+import MartletRuntime
 
 extension RemoteStorageService {
     typealias RestoreProgress = RestoreTopicResponse.TopicRestoreProgress

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletCollections
 import MartletKafkaMessages
 import MartletLogStorage
 import MartletMetadata

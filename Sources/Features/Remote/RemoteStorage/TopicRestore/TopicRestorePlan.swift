@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletClocks
+import MartletCollections
 import MartletConfiguration
 import MartletKafkaMessages
 import MartletMetadata

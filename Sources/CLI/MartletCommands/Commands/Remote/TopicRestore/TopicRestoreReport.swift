@@ -1,3 +1,4 @@
+import MartletAdminCore
 import MartletBytes
 import MartletCommandSession
 import MartletKafkaMessages
