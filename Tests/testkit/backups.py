@@ -115,7 +115,8 @@ def produce(servers, topic, values, partition=0, key=lambda value: None):
 
 def consumer(servers, group="reader", **settings):
     return Consumer(
-        connection(servers) | {
+        connection(servers)
+        | {
             "group.id": group,
             "enable.auto.commit": False,
             "enable.partition.eof": True,

@@ -85,7 +85,9 @@ def test_a_preview_writes_nothing(broker):
 
 
 def test_every_length_of_time_takes_units(options):
-    about_time = re.compile(r"^--\S*(timeout|interval|deadline)|\b(DURATION|SECONDS|MS|MINUTES|HOURS|DAYS|[Hh]ow long)\b")
+    about_time = re.compile(
+        r"^--\S*(timeout|interval|deadline)|\b(DURATION|SECONDS|MS|MINUTES|HOURS|DAYS|[Hh]ow long)\b"
+    )
     wrong = []
     for command, name, placeholder, summary in options:
         if not placeholder or not about_time.search(f"{name} {placeholder} {summary}"):

@@ -303,13 +303,12 @@ def test_mistakes_and_interruptions_of_the_set_up(workstation):
     for host in FIRST_HOSTS:
         install_with_kills(host)
     for port in (9094, 9095):
-        curl = f"ssh root@{M2} curl --silent --fail --cacert {M2}/etcd-authority.pem https://{M1}:{port}/version"
+        curl = f"ssh root@{M2} curl --http1.1 --fail --cacert {M2}/etcd-authority.pem https://{M1}:{port}/version"
         assert "etcdserver" in run(f"{curl} --cert {M2}/etcd-member.pem")
         assert workstation.attempt(curl).returncode != 0
         assert workstation.attempt(f"{curl} --cert {M2}/broker.pem").returncode != 0
-    run(
-        f"{FINISH}; {FINISH}; martlet profile use production; martlet topic create kept; echo one | martlet produce kept"
-    )
+    run(f"{FINISH}; {FINISH}; martlet profile use production")
+    run("martlet topic create kept; echo one | martlet produce kept")
 
     run(f"ssh root@{M3} 'systemctl stop martlet martlet-etcd; rm -r /var/lib/martlet*'")
     install_with_kills(M3)

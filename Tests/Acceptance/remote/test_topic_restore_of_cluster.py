@@ -45,7 +45,11 @@ class SecuredCluster:
         authority = Identity(folder)
         self.brokers = []
         for node in (1, 2, 3):
-            own = {"node.id": node, "martlet.metadata.store": etcd.store, "martlet.audit.file": folder / f"audit-{node}"}
+            own = {
+                "node.id": node,
+                "martlet.metadata.store": etcd.store,
+                "martlet.audit.file": folder / f"audit-{node}",
+            }
             settings = SETTINGS | self.backup.settings | own
             self.brokers.append(Secured(folder / f"broker-{node}", settings, ["SASL_SSL"], authority))
         self.address = ",".join(broker.address_of("SASL_SSL") for broker in self.brokers)
@@ -146,7 +150,9 @@ def test_running_groups_get_every_unread_record_although_everything_is_killed(cl
             assert classic == modern == {("other", 0, 2)}
             cluster.backup.overwrite(b"<broken 0>", b"<intact 0>")
             terminal.read_until("restored orders", within=120)
-        unread = {("orders", partition, offset) for partition in range(PARTITIONS) for offset in range(POSITION, RECORDS)}
+        unread = {
+            ("orders", partition, offset) for partition in range(PARTITIONS) for offset in range(POSITION, RECORDS)
+        }
         expected = unread | {("other", 0, 2)}
         wait_until(lambda: classic == modern == expected, 120, what=lambda: (len(classic), len(modern)))
 

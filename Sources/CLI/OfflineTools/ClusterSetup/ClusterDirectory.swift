@@ -32,6 +32,10 @@ package final class ClusterDirectory {
     package var hosts: [String] { inventory.machines.map(\.host) }
     package var etcdHosts: [String] { inventory.etcdMachines.map(\.host) }
     package var commandConfig: String { files[SecurityFolder.clientSettings] }
+    package var passwordFile: String { files[SecurityFolder.password] }
+    package var hostsByNodeID: [Int: String] {
+        Dictionary(uniqueKeysWithValues: inventory.machines.map { ($0.nodeID, $0.host) })
+    }
 
     var etcdAccess: EtcdAccess { inventory.etcdAccess(files: files) }
 
@@ -81,8 +85,10 @@ package final class ClusterDirectory {
         try security.writeRescueSettings(brokers: brokers, keys: files.subfolder(hosts[0]))
         var recovery = SettingsText("# For --config of 'martlet remote restore' and 'martlet cluster recover'.\n")
         recovery.set(etcdAccess.settings(keys: files))
-        let bucket = try settings(of: hosts[0]).values().filter { $0.key.hasPrefix("martlet.remote.") }
-        recovery.set(bucket.sorted { $0.key < $1.key })
+        let ofBrokers = try settings(of: hosts[0]).values().filter {
+            $0.key.hasPrefix("martlet.remote.") || $0.key == "martlet.metadata.store.create"
+        }
+        recovery.set(ofBrokers.sorted { $0.key < $1.key })
         try files.write(recovery.text, to: "recovery.properties")
     }
 

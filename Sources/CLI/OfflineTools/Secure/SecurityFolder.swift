@@ -15,7 +15,7 @@ package struct SecurityFolder {
     static let librdkafkaSettings = "librdkafka.properties"
     /// The settings for the first user, which all brokers get.
     static let userSettings = "users.properties"
-    private static let password = "admin.password"
+    static let password = "admin.password"
 
     let files: PrivateFolder
     private let authority: CertificateAuthority

@@ -110,9 +110,12 @@ struct RemoteRestoreCommand: ParsableCommand {
             let cleanUp = "martlet remote remove \(options.url) --store \(newStore) --force"
             throw RemoteError.other("\(error). Nothing was restored; delete the unused store with '\(cleanUp)'")
         }
+        let text = conclusion(
+            for: target, store: newStore, hasUsers: image.accounts.hasHadUsers,
+            brokersWait: configuration.metadataStore?.createsCluster == false)
         try terminal.write(
             output.choose(
-                conclusion(for: target, store: newStore), result: "restored",
+                text, result: "restored",
                 ["point": .string("\(choice.point.name)"), "store": .string(newStore), "retention": retentionPlan.json])
         )
     }
@@ -138,13 +141,21 @@ struct RemoteRestoreCommand: ParsableCommand {
         }
     }
 
-    private func conclusion(for target: RestoreTarget, store: String) -> String {
-        let subject = target.brokers.count == 1 ? "the broker" : "all brokers"
+    private func conclusion(for target: RestoreTarget, store: String, hasUsers: Bool, brokersWait: Bool) -> String {
         let backup = noPin ? "The new cluster has no backup." : "The new cluster's store is \(store)."
-        let settings = ["martlet.remote.url=\(options.url)"] + options.bucket.brokerSettings
         var lines = ["", "The metadata is restored. \(backup)"]
-        lines.append("Start \(subject) with these settings, and run 'martlet remote status --wait':")
-        lines += settings.map { "  \($0)" }
+        if brokersWait {
+            lines.append("The installed brokers now download the records. 'martlet cluster finish' waits for them.")
+        } else {
+            let subject = target.brokers.count == 1 ? "the broker" : "all brokers"
+            let settings = ["martlet.remote.url=\(options.url)"] + options.bucket.brokerSettings
+            lines.append("Start \(subject) with these settings, and run 'martlet remote status --wait':")
+            lines += settings.map { "  \($0)" }
+        }
+        if hasUsers {
+            lines.append("The users have their old passwords. If yours is refused, run this beside client.properties:")
+            lines.append("  martlet user create admin --command-config rescue.properties < admin.password")
+        }
         return lines.map { "\($0)\n" }.joined()
     }
 }

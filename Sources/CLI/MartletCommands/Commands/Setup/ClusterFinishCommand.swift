@@ -1,8 +1,12 @@
 import Glibc
+import MartletAdminCore
 import MartletArgumentParsing
 import MartletCommandSession
+import MartletKafkaMessages
 import MartletOfflineTools
+import MartletPlainText
 import MartletRuntime
+import MartletServerAdmin
 import MartletTextFormats
 
 struct ClusterFinishCommand: ParsableCommand {
@@ -26,6 +30,36 @@ struct ClusterFinishCommand: ParsableCommand {
         let notice = WaitNotice(.current())
         try directory.finishSetup(timeout: .seconds(Int64(timeout))) { notice.show([$0]) }
         try createProfile(for: directory)
+        try waitForBrokers(of: directory)
+        let console = HostPort(host: directory.hosts[0], port: ClusterInitialization.consolePort)
+        let text = """
+            The cluster \(directory.name) serves on \(counted(directory.hosts.count, "machine")), and all replicas are in sync.
+            Commands use it after 'martlet profile use \(directory.name)'.
+            Its console is at https://\(console), and the password of admin is in \(directory.passwordFile).
+
+            """
+        try Terminal.current().write(
+            options.output.choose(text, result: "finished", ["profile": .string(directory.name)]))
+    }
+
+    private func waitForBrokers(of directory: ClusterDirectory) throws {
+        var connection = ClusterOptions()
+        connection.profile = directory.name
+        try connection.chooseCluster(given: nil)
+        try ClusterSession.run(connection) { session in
+            let check = RepeatedCheck(session, repeats: true) { cluster, completion in
+                cluster.check(CheckClusterRequest()) { result in
+                    completion(result.map { $0.requiring(brokers: directory.hostsByNodeID) })
+                }
+            }
+            check.start(within: .seconds(Int64(timeout))) { response in
+                guard !response.obstacles.isEmpty else { return session.finish() }
+                session.refuse(
+                    "the time is up: \(response.reasons.joined(separator: "; "))",
+                    "Run the command again to wait longer. If a broker does not start, 'journalctl -u martlet' there says why."
+                )
+            }
+        }
     }
 
     /// A profile of this name is replaced only if its file is gone, as after the directory was moved.
@@ -42,5 +76,17 @@ struct ClusterFinishCommand: ParsableCommand {
                     + "rename it in \(Profiles.path), and run this command again")
         }
         try profiles.save(replacing: profile)
+    }
+}
+
+extension CheckClusterResponse {
+    /// The cluster does not miss a broker that has never joined it.
+    fileprivate func requiring(brokers hosts: [Int: String]) -> CheckClusterResponse {
+        var response = self
+        for (id, host) in hosts.sorted(by: <) where !brokers.contains(where: { $0.brokerId == id }) {
+            response.obstacles.append(
+                Obstacle(code: "machine.absent", reason: "no broker serves on \(host)", remaining: 1))
+        }
+        return response
     }
 }
