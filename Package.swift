@@ -216,7 +216,7 @@ let serverTargets: [Target] = [
             "EmbeddedStore", "EtcdGateway", "EtcdStore", "Files", "GroupService", "HTTPServer", "LagHistoryService",
             "LogStorage", "MartletConfiguration", "MartletLogging", "MartletMetrics", "Metadata", "MirrorService",
             "Partitions", "RegistryService", "RemoteService", "Replication", "Runtime", "SASL", "SchemaRegistry",
-            "ScrubberService", "ShareService", "TLS", "TelemetryService", "TransactionService",
+            "ScrubberService", "ShareService", "TLS", "TelemetryService", "TextFormats", "TransactionService",
         ], release: .unoptimized),
     tests(
         "Server/Broker",

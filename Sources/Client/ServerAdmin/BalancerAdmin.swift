@@ -28,6 +28,17 @@ package struct BalancerAdmin {
         }
     }
 
+    package func brokersInMaintenance(completion: @escaping AdminCompletion<Set<Int32>>) {
+        let name = BrokerSetting.balancerMaintenanceBrokers.name
+        client.admin.settings.describe(of: [.brokerDefaults], names: [name], at: .any) { results in
+            completion(
+                results[0].map { settings in
+                    let list = settings.first { $0.name == name }?.value ?? ""
+                    return Set(list.split { $0 == "," || $0 == " " }.compactMap { Int32($0) })
+                })
+        }
+    }
+
     /// The broker need not be running.
     package func setMaintenance(of broker: Int32, isInMaintenance: Bool, completion: @escaping AdminCompletion<Void>) {
         client.admin.settings.setMembership(

@@ -189,7 +189,8 @@ package final class ControlThread {
             if let cluster { return cluster.recover(isDryRun: isDryRun, reply: reply) }
             reply(
                 ControllerError(.invalidRequest, "there is nothing to recover: this broker is alone, and uses no etcd"))
-        case .survey(let reply): reply(MembershipSurvey())
+        case .survey(let reply):
+            if let cluster { cluster.survey(completion: reply) } else { reply(MembershipSurvey()) }
         case .applied(let update): publisher.applied(update)
         case .metrics(let reply): collectMetrics(reply)
         }
@@ -207,7 +208,7 @@ package final class ControlThread {
             describe: { [unowned self] in
                 let report = ClusterReport(
                     nodeID: context.nodeID, image: image, hasStoreFailed: proposals.hasFailed,
-                    minimumInSyncReplicas: minimumInSyncReplicas, events: replicaEvents)
+                    minimums: InSyncMinimums(image, context: context), events: replicaEvents)
                 let demotions = DemotionReport(
                     nodeID: context.nodeID, image: image,
                     health: context.status.health.report(of: context.nodeID, at: .current()))
@@ -216,12 +217,6 @@ package final class ControlThread {
                     demotions.write(to: &writer)
                 }
             }, completion: reply)
-    }
-
-    /// `min.insync.replicas` for topics without a value of their own.
-    private var minimumInSyncReplicas: Int {
-        let settings = image.topicSettings(context.configuration.settings, brokerId: context.nodeID)
-        return Int(settings.effective(.minInSyncReplicas).text) ?? 1
     }
 
     private func publishStart(_ done: @escaping @Sendable () -> Void) {

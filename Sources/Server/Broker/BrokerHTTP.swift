@@ -1,10 +1,11 @@
 import MartletBrokerCore
 import MartletConfiguration
+import MartletControlPlane
 import MartletHTTPServer
-import MartletMetadata
 import MartletMetrics
 import MartletPartitions
 import MartletRuntime
+import MartletTextFormats
 
 /// Serves the broker's health and metrics over HTTP, with the routes that services add.
 enum BrokerHTTP {
@@ -16,7 +17,7 @@ enum BrokerHTTP {
         guard !configuration.httpListeners.isEmpty else { return nil }
         var routes = routes(status)
         var limits = limits
-        routes.add(.get, "/health/in-sync") { _, responder in
+        routes.add(.get, "/health/in-sync") { request, responder in
             guard status.phase == .running, let shard = firstShard.current else {
                 responder.respond(readiness(status))
                 return
@@ -26,7 +27,13 @@ enum BrokerHTTP {
                 responder.respond(.json(describe(status), status: .serviceUnavailable))
                 return
             }
-            shard.post(.call { responder.respond(replication(of: $0.view)) })
+            let isReadinessProbe = request.target.parameter("probe") == "readiness"
+            shard.post(
+                .call { shard in
+                    let service = shard.context.service(ClusterCheckService.self)
+                    let check = isReadinessProbe ? service.checkReadiness : service.checkNextRestart
+                    check { responder.respond(response(problems: $0)) }
+                })
         }
         for service in serviceRoutes { service.add(to: &routes, limits: &limits) }
         let served = (serviceRoutes.map(\.name) + ["metrics and health"]).joined(separator: ", ")
@@ -75,13 +82,9 @@ enum BrokerHTTP {
             """
     }
 
-    /// Status 200 if this broker has caught up, so that another one may be restarted.
-    private static func replication(of view: ClusterView) -> HTTPResponse {
-        let isActive = view.image.isActive(view.nodeID)
-        let behind = 0
-        return .json(
-            "{\"active\":\(isActive),\"behind\":\(behind)}\n",
-            status: isActive && behind == 0 ? .ok : .serviceUnavailable)
+    private static func response(problems: [String]) -> HTTPResponse {
+        let body = JSON(members: ["problems": .array(problems.map(JSON.string))])
+        return .json("\(body)\n", status: problems.isEmpty ? .ok : .serviceUnavailable)
     }
 
     private static func response(_ metrics: Result<[UInt8], MetricsUnavailable>) -> HTTPResponse {

@@ -17,6 +17,7 @@ import MartletTransactionService
 let brokerServices: [any ShardService.Type] = [
     ControllerService.self,
     ElectionService.self,
+    ClusterCheckService.self,
     GroupCoordinatorService.self,
     LagHistoryService.self,
     ShareGroupService.self,

@@ -45,7 +45,7 @@ def test_the_overview_leads_to_the_time_at_which_a_lag_began(console):
     console.page.reload()
     console.inspect("Groups that are behind", "500 records, no members")
     console.follow("billing")
-    console.inspect("The lag began between", "It peaked with 500 records", "is not back to normal")
+    console.inspect("The lag began between", "It had reached 500 records", "is not back to normal")
     console.open("groups")
     console.shows("Members", "Behind", "Dead letters", "min")
     console.open("topics")

@@ -35,6 +35,7 @@ package final class ClusterExamination {
         self.completion = completion
         // A refusal is a finding here.
         client.onRefusal = nil
+        facts.time = loop.wallTime
         client.describeCluster { result in
             switch result {
             case .failure(let error):
@@ -158,6 +159,19 @@ package final class ClusterExamination {
     private func queryBalancer() {
         BalancerAdmin(client: client).describe { result in
             self.facts.balancer = try? result.get()
+            self.queryCheck()
+        }
+    }
+
+    private func queryCheck() {
+        client.admin.cluster.check(CheckClusterRequest()) { result in
+            switch result {
+            case .success(let response): self.facts.check = response
+            case .failure(let error) where error.code == .unsupportedVersion: break
+            // The finding about the disks names this permission.
+            case .failure(let error) where error.code == .broker(.clusterAuthorizationFailed): break
+            case .failure(let error): self.facts.checkFailure = error
+            }
             self.queryTime()
         }
     }

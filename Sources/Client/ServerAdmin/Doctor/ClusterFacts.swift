@@ -5,6 +5,7 @@ import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
+import MartletRuntime
 
 /// The facts about a running cluster, as seen by a client.
 package struct ClusterFacts: Sendable {
@@ -28,6 +29,8 @@ package struct ClusterFacts: Sendable {
         var etcdProblems: [EtcdProblem] = []
         /// Its measurements, and the symptoms that it sees in other brokers.
         var health: DescribeQuorumResponse.BrokerHealth?
+        /// Its certificates and its overruled settings.
+        var setup: DescribeQuorumResponse.BrokerSetup?
         /// Whether the examination has ended early, because the broker is sick.
         var isIncomplete = false
         var scrubber: ScrubberStatus?
@@ -63,6 +66,8 @@ package struct ClusterFacts: Sendable {
     /// The partitions with problems. Each is only in the list of its worst one.
     struct Partitions: Sendable, Equatable {
         var count = 0
+        /// The highest replication factor.
+        var mostReplicas = 0
         var withoutLeader: [String] = []
         /// The brokers that partitions without a leader wait for, where that is known.
         var awaited: [TopicPartition: [Int32]] = [:]
@@ -116,11 +121,19 @@ package struct ClusterFacts: Sendable {
     var backup: ManageBackupResponse?
     /// nil in the same cases.
     var balancer: DescribeBalancerResponse?
+    /// The members of etcd, and the unsafe topics; nil in the same cases.
+    var check: CheckClusterResponse?
+    /// Why a broker that could make that check has not.
+    var checkFailure: ClientError?
+    /// When the examination began.
+    var time = WallTime(timestamp: 0)
     var electionDoubts: [DescribeElectionsResponse.ElectionDoubt] = []
     var skew: Skew?
 
     /// A broker that was fenced a moment ago is still listed for clients.
     var runningNodes: [Node] { nodes.filter { node in !fenced.contains { $0.id == node.id } } }
+
+    func hasRespondedToCheck(_ id: Int32) -> Bool { check?.brokers.contains { $0.brokerId == id } ?? false }
 
     func isDemotedAutomatically(_ id: Int32) -> Bool { demoted.contains { $0.id == id && $0.demotion.isAutomatic } }
 }
@@ -148,6 +161,7 @@ extension ClusterFacts.Partitions {
                 var name: String { "\(topic.name)-\(partition.index)" }
                 let adding = moving[TopicPartition(topic: topic.name, partition: partition.index)]?.adding ?? []
                 let replicaCount = partition.replicas.count - adding.count
+                mostReplicas = max(mostReplicas, replicaCount)
                 let outOfSync = partition.replicas.filter { !partition.inSyncReplicas.contains($0) }
                 if partition.replicas.contains(where: { cluster.brokers[$0] == nil }) { lacksBrokers = true }
                 if partition.leader == nil {

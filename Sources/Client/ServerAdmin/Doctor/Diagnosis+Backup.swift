@@ -5,8 +5,10 @@ import MartletPlainText
 extension Diagnosis {
     mutating func examineBackup(_ status: ManageBackupResponse) {
         switch status.kind {
-        case .notConfigured, nil: return
+        case nil: return
+        case .notConfigured: return observe("backup", "not configured")
         case .disabled:
+            observe("backup", "disabled")
             return find(
                 .warning, "backup.disabled", "the backup is disabled, but the brokers still have martlet.remote.url",
                 why: "No restore points are written.", fix: "remove that setting, or run: martlet remote enable")

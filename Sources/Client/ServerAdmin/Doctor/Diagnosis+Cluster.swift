@@ -31,7 +31,7 @@ extension Diagnosis {
             \(counted(cluster.partitions.count, "partition"))
             """)
         examineHealth(of: cluster)
-        examineEtcd(cluster.nodes)
+        examineEtcd(of: cluster)
         if let backup = cluster.backup { examineBackup(backup) }
         if let balancer = cluster.balancer { examineBalancer(balancer) }
         if cluster.nodes.contains(where: \.hidesDirectories) {
@@ -47,10 +47,12 @@ extension Diagnosis {
             if let scrubber = node.scrubber { examineScrubber(scrubber) }
         }
         for broker in cluster.fenced { examineFenced(broker, in: cluster) }
+        examineSetups(of: cluster)
         examineVersions(cluster.nodes)
         examineRetentionDefaults(of: cluster.nodes)
         examineAcls(of: cluster)
         examine(cluster.partitions, lacksBrokers: cluster.partitions.lacksBrokers || !cluster.fenced.isEmpty)
+        if let check = cluster.check { examineUnsafeTopics(in: check) }
         examineElections(cluster.electionDoubts)
         examineRefusedWrites(on: cluster.nodes)
         for queue in cluster.blockedQueues.sorted(by: { $0.group < $1.group }) { examine(queue) }
@@ -108,6 +110,12 @@ extension Diagnosis {
                 .error, "broker.refused", "TLS or the login fails with \(name) at \(node.endpoint)",
                 why: "Clients cannot use its partitions: \(failure).",
                 fix: "compare its certificate and its security settings with those of the other brokers")
+        } else if node.failure != nil, cluster.lacksEtcd, !cluster.hasRespondedToCheck(node.id) {
+            find(
+                .error, "broker.stranded",
+                "\(name) at \(node.endpoint) is down or waits for etcd, so writes with acks=all to its partitions have stopped",
+                why: "Without etcd it cannot start, and the others cannot take over its partitions.",
+                fix: "repair etcd first; a broker that waits for it then starts by itself")
         } else if node.isIncomplete || (node.failure != nil && cluster.isSick(node.id)) {
             find(
                 .warning, "broker.unchecked", "\(name) at \(node.endpoint) has not responded in time",
@@ -147,10 +155,15 @@ extension Diagnosis {
             isReplaced
             ? "the balancer replaces its replicas after martlet.balancer.broker.timeout.ms"
             : "martlet cluster drain \(broker.id)"
+        // A drain needs a running broker for each replica of a partition.
+        let remedy =
+            cluster.partitions.mostReplicas > cluster.runningNodes.count
+            ? "start a broker with its id on an empty disk or a new machine, as martlet machine install FOLDER does"
+            : "\(replacement), then \(removal)"
         find(
             .error, "broker.fenced", what,
             why: "It leads nothing, and its replicas fall behind. Partitions without another replica are offline.",
-            fix: "start it; its log says why it ended. If it is gone for good: \(replacement), then \(removal)")
+            fix: "start it; its log says why it ended. If it is gone for good: \(remedy)")
     }
 
     private mutating func examineDirectories(of node: ClusterFacts.Node) {
@@ -287,6 +300,19 @@ extension Diagnosis {
                 fix: "give them three replicas, or martlet config set --topic NAME min.insync.replicas=N with a lower N"
             )
         }
+    }
+
+    private mutating func examineUnsafeTopics(in check: CheckClusterResponse) {
+        guard check.unsafeTopicCount > 0 else { return }
+        let examples = check.unsafeTopics.isEmpty ? "" : ", such as \(named(check.unsafeTopics))"
+        find(
+            .warning, "topics.unsafe",
+            "min.insync.replicas is 1 for \(counted(check.unsafeTopicCount, "topic")) with three or more replicas\(examples)",
+            why: "A write with acks=all may be acknowledged by the leader alone, and is then lost with its disk.",
+            fix: """
+                martlet config set --broker default min.insync.replicas=2; for a topic with a value of its own: \
+                martlet config set --topic NAME min.insync.replicas=2
+                """)
     }
 
     private mutating func examine(_ skew: ClusterFacts.Skew) {

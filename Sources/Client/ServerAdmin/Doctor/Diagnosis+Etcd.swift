@@ -1,31 +1,99 @@
 import MartletAdminCore
+import MartletKafkaMessages
+import MartletPlainText
+import MartletRestartSafety
 
 /// Checks of what the brokers of a cluster say about etcd.
 extension Diagnosis {
     private static let freeingSpace = """
-        set a higher ETCD_QUOTA_BACKEND_BYTES in /etc/default/etcd and restart etcd's members one by one, then etcdctl defrag \
-        on each machine
+        martlet etcd defragment; if that frees too little, raise etcd's quota-backend-bytes and restart its members one by one
         """
+    private static let startingEtcd = "sudo systemctl start martlet-etcd (or etcd, if you have set it up yourself)"
+    /// Brokers refuse new topics from 80 % on.
+    private static let warnedQuotaShare = 0.6
 
-    mutating func examineEtcd(_ nodes: [ClusterFacts.Node]) {
-        let isFull = nodes.contains { $0.etcdProblems.contains(.full) }
-        for problem in EtcdProblem.allCases where !(problem == .nearlyFull && isFull) {
-            let ids = nodes.filter { $0.etcdCauses.contains(problem) }.map(\.id)
-            if !ids.isEmpty { report(problem, of: brokerList(ids)) }
+    mutating func examineEtcd(of cluster: ClusterFacts) {
+        let members = cluster.etcdMembers
+        if !members.isEmpty { observe("etcd", members.summary) }
+        if let failure = cluster.checkFailure {
+            find(
+                .warning, "cluster.unchecked", "the members of etcd and the topics' minimums were not checked",
+                why: "\(failure).", fix: "run martlet doctor again")
+        }
+        let problems = Set(cluster.nodes.flatMap(\.etcdProblems))
+        for problem in EtcdProblem.allCases where !(problem == .nearlyFull && problems.contains(.full)) {
+            let ids = cluster.nodes.filter { $0.etcdCauses.contains(problem) }.map(\.id)
+            if !ids.isEmpty { report(problem, of: brokerList(ids), members: members) }
+        }
+        if members.contains(where: \.isWorking) {
+            examineFailedMembers(among: members)
+        } else if !members.isEmpty, !problems.contains(.unavailable) {
+            // The brokers have not noticed it yet.
+            report(.unavailable, of: "the brokers", members: members)
+        }
+        if problems.isDisjoint(with: [.nearlyFull, .full]) { examineQuotas(of: members) }
+        examineAlarms(of: members)
+    }
+
+    private mutating func examineFailedMembers(among members: [EtcdMemberStatus]) {
+        let spare = members.workingVoterCount - members.majority
+        let consequence =
+            spare > 0
+            ? "etcd can lose \(counted(spare, "further member"))."
+            : "If one more member stops, no broker can start or take over from another."
+        for member in members where !member.isLearner {
+            guard let problem = member.problem else { continue }
+            find(
+                .error, "etcd.member", "member \(member.label) of etcd does not work",
+                why: "\(consequence) The check found: \(problem.printable).",
+                fix: """
+                    on its machine: \(Self.startingEtcd); if its disk is lost: martlet machine install FOLDER; \
+                    if it runs, let the brokers reach the client URL that it advertises
+                    """)
         }
     }
 
-    private mutating func report(_ problem: EtcdProblem, of brokers: String) {
-        let standstill = "Topics, settings and leaders cannot change: if a broker dies, no other takes over."
+    private mutating func examineQuotas(of members: [EtcdMemberStatus]) {
+        guard let fullest = members.fullest, fullest.quotaShare >= Self.warnedQuotaShare else { return }
+        find(
+            .warning, "etcd.quota", "member \(fullest.label) of etcd has \(fullest.usageText)",
+            why: "From 80 % on, new topics and settings are refused. At 100 % there is no failover.",
+            fix: Self.freeingSpace)
+    }
+
+    /// The brokers report NOSPACE as a problem of their own.
+    private mutating func examineAlarms(of members: [EtcdMemberStatus]) {
+        for alarm in Set(members.flatMap(\.alarms)).subtracting(["NOSPACE"]).sorted() {
+            find(
+                .error, "etcd.alarm", "etcd has raised the alarm \(alarm.printable)",
+                why: "It refuses changes while the alarm lasts.",
+                fix: "stop no broker; replace the member that etcd's log names, then: etcdctl alarm disarm")
+        }
+    }
+
+    private mutating func report(_ problem: EtcdProblem, of brokers: String, members: [EtcdMemberStatus]) {
+        let standstill = """
+            Topics, settings and leaders cannot change. A broker that stops cannot start again, and no other takes over.
+            """
         switch problem {
         case .unavailable:
+            let silent = members.filter(\.isSilent).map(\.label)
+            let cause = silent.isEmpty ? "" : "; silent members: \(named(silent))"
             find(
-                .error, "etcd.unavailable", "etcd does not respond to \(brokers)", why: standstill,
+                .error, "etcd.unavailable", "etcd does not respond to \(brokers)\(cause)", why: standstill,
                 fix: """
-                    sudo systemctl start etcd on its machines, more than half of which must run; check it from a broker's \
-                    machine: etcdctl --endpoints HOST:2379 endpoint health
+                    stop no broker; start more than half of etcd's members: \(Self.startingEtcd); if their data is lost: \
+                    martlet etcd reset, then martlet cluster recover
                     """)
-        case .loginRefused, .loginsDisabled:
+        case .loginsDisabled:
+            find(
+                .error, "etcd.emptied", "etcd runs, but has lost the login of \(brokers): authentication is not enabled",
+                why: "etcd was probably emptied, so only the brokers have the metadata now. \(standstill)",
+                fix: """
+                    stop no broker; create the user of martlet.metadata.store.user and its role again, run etcdctl auth \
+                    enable, and then martlet cluster recover
+                    """)
+        case .loginRefused:
             find(
                 .error, "etcd.login", "etcd refuses the login of \(brokers)", why: standstill,
                 fix: """
@@ -53,12 +121,11 @@ extension Diagnosis {
                 fix: Diagnosis.freeingSpace)
         case .full:
             find(
-                .error, "etcd.full", "etcd has no space left", why: standstill,
-                fix: "\(Diagnosis.freeingSpace) and etcdctl alarm disarm on one")
+                .error, "etcd.full", "etcd has no space left", why: standstill, fix: Diagnosis.freeingSpace)
         case .notFollowed:
             find(
                 .error, "etcd.unfollowed", "the metadata in etcd is not followed any more by \(brokers)",
-                why: "etcd was restored or replaced, or holds what a later version has written. \(standstill)",
+                why: "etcd was emptied, restored or replaced, or holds what a later version has written. \(standstill)",
                 fix: "stop no broker; if its log says that etcd has another metadata log: martlet cluster recover"
             )
         }
@@ -68,8 +135,34 @@ extension Diagnosis {
 extension ClusterFacts.Node {
     /// The problems with etcd, without `unavailable` if a refusal explains it.
     fileprivate var etcdCauses: [EtcdProblem] {
-        let refusals: [EtcdProblem] = [.loginRefused, .permissionDenied, .tlsRefused]
+        let refusals: [EtcdProblem] = [.loginRefused, .permissionDenied, .tlsRefused, .loginsDisabled]
         guard etcdProblems.contains(where: refusals.contains) else { return etcdProblems }
         return etcdProblems.filter { $0 != .unavailable }
+    }
+}
+
+extension ClusterFacts {
+    fileprivate var etcdMembers: [EtcdMemberStatus] { check?.etcdMembers ?? [] }
+
+    /// Whether etcd stores nothing, so that a dead broker is not fenced and a new one cannot start.
+    var lacksEtcd: Bool {
+        if !etcdMembers.isEmpty, !etcdMembers.contains(where: \.isWorking) { return true }
+        return nodes.flatMap(\.etcdProblems).contains { $0 != .nearlyFull }
+    }
+}
+
+extension CheckClusterResponse.EtcdMemberStatus {
+    fileprivate var label: String { (hosts == [name] ? name : "\(name) (\(named(hosts)))").printable }
+    fileprivate var quotaShare: Double { Double(sizeBytes) / Double(quotaBytes) }
+    fileprivate var usageText: String { "\(byteCountText(sizeBytes)) of \(byteCountText(quotaBytes)) in use" }
+}
+
+extension [EtcdMemberStatus] {
+    /// nil if no quota is known.
+    fileprivate var fullest: EtcdMemberStatus? { filter { $0.quotaBytes > 0 }.max { $0.quotaShare < $1.quotaShare } }
+
+    fileprivate var summary: String {
+        let usage = fullest.map { ", \($0.usageText)" } ?? ""
+        return "\(workingVoterCount) of \(counted(voterCount, "member")) serving\(usage)"
     }
 }

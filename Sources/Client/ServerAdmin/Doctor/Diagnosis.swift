@@ -57,11 +57,14 @@ extension Diagnosis: JSONRepresentable {
     package var json: JSON {
         JSON(members: [
             "errors": .integer(count(.error)), "warnings": .integer(count(.warning)), "notes": .integer(count(.note)),
-            "observations": .array(
-                observations.map { JSON(members: ["subject": .string($0.subject), "state": .string($0.state)]) }),
+            "observations": .array(observations.map(\.json)),
             "findings": .array(findings.map(\.json)),
         ])
     }
+}
+
+extension Diagnosis.Observation: JSONRepresentable {
+    package var json: JSON { JSON(members: ["subject": .string(subject), "state": .string(state)]) }
 }
 
 extension Finding: JSONRepresentable {

@@ -85,7 +85,10 @@ final class NodeExamination {
                 if case .success(let health) = result {
                     self.node.etcdProblems = health.etcdProblems
                     // The address may lead to another broker.
-                    if health.report?.nodeId == self.node.id { self.node.health = health.report }
+                    if health.report?.nodeId == self.node.id {
+                        self.node.health = health.report
+                        self.node.setup = health.setup
+                    }
                 }
                 self.querySettings()
             })

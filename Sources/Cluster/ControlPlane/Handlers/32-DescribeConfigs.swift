@@ -33,8 +33,11 @@ enum DescribeConfigsHandler {
                 if wanted == nil { found.removeAll(where: \.isOwnNumberWithoutValue) }
                 rowsLeft -= found.count
                 guard rowsLeft >= 0 else { throw tooMany(limit: limit) }
-                result.configs = found.map {
-                    Row($0, synonyms: body.includeSynonyms, documentation: body.includeDocumentation)
+                result.configs = found.map { setting in
+                    var row = Row(setting, synonyms: body.includeSynonyms, documentation: body.includeDocumentation)
+                    // A cluster keeps these in its metadata, where they can be changed.
+                    if context.image.isShared, Controller.clusterDefaultNames.contains(row.name) { row.readOnly = false }
+                    return row
                 }
             } catch {
                 result.errorCode = error.code

@@ -16,7 +16,7 @@ import MartletRuntime
 /// The error message names this broker's problems with etcd for `martlet doctor`, as in `etcd:nearly_full etcd:full`. Other
 /// clients ignore it, because there is no error code.
 ///
-/// Brokers poll each other with this request, and ask for their health with it.
+/// Brokers poll each other with this request, and ask for their health and their setup with it.
 enum DescribeQuorumHandler {
     typealias Row = DescribeQuorumResponse.PartitionData
 
@@ -26,7 +26,7 @@ enum DescribeQuorumHandler {
             return context.respond(DescribeQuorumResponse(denial))
         }
         var response = DescribeQuorumResponse()
-        response.errorMessage = context.view.context.status.troubles.map { "etcd:\($0.name)" }.joined(separator: " ")
+        response.errorMessage = context.view.context.status.troubles.map(\.word).joined(separator: " ")
         response.topics = body.topics.map { topic in
             var row = DescribeQuorumResponse.TopicData()
             row.topicName = topic.topicName
@@ -43,6 +43,10 @@ enum DescribeQuorumHandler {
             // A throttled response would look like a symptom.
             context.exemptBrokerFromQuotas()
             response.health = context.view.context.status.health.report(of: context.view.nodeID, at: .current())
+        }
+        if body.asksForSetup {
+            response.setup = BrokerSetup(context.view)
+            if !context.sees(.describeConfigs, on: .cluster) { response.setup?.overruledSettings = [] }
         }
         context.respond(response)
     }
@@ -99,4 +103,9 @@ enum DescribeQuorumHandler {
         }
         return node
     }
+}
+
+extension BrokerStatus.Trouble {
+    /// The word for it in the error message of DescribeQuorum.
+    var word: String { "etcd:\(name)" }
 }

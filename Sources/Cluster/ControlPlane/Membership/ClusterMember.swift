@@ -20,6 +20,8 @@ final class ClusterMember {
     private let neighbours: FailureDetector
     private let care: ClusterMaintenance
     private let healthMonitor: HealthMonitor
+    /// nil for a simulated etcd, which has no members.
+    private let etcdMonitor: EtcdMonitor?
     /// When etcd last responded; nil before and after the broker's membership.
     var etcdRespondedAt: MonotonicTime? { care.etcdRespondedAt }
     /// Whether the others go on without this broker, by metadata that it has not read.
@@ -38,6 +40,7 @@ final class ClusterMember {
         self.store = store
         let etcd = store.etcd
         let keys = LivenessKeys(prefix: store.prefix)
+        etcdMonitor = (etcd as? EtcdGateway).map { EtcdMonitor($0, key: keys.alive(context.nodeID)) }
         let lease = OwnLease(
             etcd, EventLoopTimers(loop), key: keys.alive(context.nodeID),
             value: Array(context.incarnationID.description.utf8))
@@ -101,6 +104,16 @@ final class ClusterMember {
             store.copies.update()
             membership.handle(image)
             if membership.isServing { neighbours.update(image) }
+        }
+    }
+
+    func survey(completion: @escaping (MembershipSurvey) -> Void) {
+        guard let etcdMonitor else { return completion(MembershipSurvey()) }
+        etcdMonitor.poll { [self] members in
+            var survey = MembershipSurvey()
+            survey.etcdMembers = members
+            survey.refusingBrokers = neighbours.refusingBrokers
+            completion(survey)
         }
     }
 

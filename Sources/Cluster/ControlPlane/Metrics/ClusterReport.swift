@@ -9,8 +9,7 @@ struct ClusterReport: Sendable {
     let image: ClusterImage
     /// Whether the last attempt to store a change of the metadata failed, for a reason other than a lack of space.
     let hasStoreFailed: Bool
-    /// `min.insync.replicas` for topics without a value of their own.
-    let minimumInSyncReplicas: Int
+    let minimums: InSyncMinimums
     let events: ReplicaEvents
 }
 
@@ -32,9 +31,9 @@ private struct ReplicaCounts {
 
     init(_ cluster: ClusterReport, nodeID: NodeID) {
         for topic in cluster.image.topics.all {
-            let own = cluster.image.configuration(of: .topic(topic.name))["min.insync.replicas"].flatMap { Int($0) }
+            let minimum = cluster.minimums[topic.name]
             for state in topic.partitions {
-                add(state, minimum: own ?? cluster.minimumInSyncReplicas, nodeID: nodeID)
+                add(state, minimum: minimum, nodeID: nodeID)
             }
         }
     }
@@ -144,6 +143,8 @@ extension ClusterReport {
             "martlet_partitions_elected_in_doubt", .gauge,
             "Led partitions of which a replica that is out of sync may have further acknowledged records.")
         writer.sample(counts.inDoubt)
+        writer.begin("martlet_unsafe_topics", .gauge, "Topics with three or more replicas, and min.insync.replicas=1.")
+        writer.sample(minimums.unsafeTopics.count)
         let raft: [(String, String, Int64)] = [
             ("current_leader", "The controller's id.", Int64(controller.rawValue)),
             ("current_epoch", "The controller's epoch.", Int64(image.position.controllerEpoch)),

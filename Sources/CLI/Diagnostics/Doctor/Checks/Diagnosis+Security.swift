@@ -6,8 +6,6 @@ import MartletTLS
 
 /// Checks of certificates, ciphers and the login at etcd.
 extension Diagnosis {
-    private static let notice = Interval.seconds(30 * 86_400)
-
     package mutating func examine(_ facts: SecurityFacts, now: WallTime) {
         if let refusal = facts.openData {
             find(
@@ -31,23 +29,29 @@ extension Diagnosis {
                 why: "Whoever can connect to it can read and change all topics, users and ACLs.",
                 fix: "martlet secure --etcd etcds://\(member)/NAME prints the commands that turn logins on")
         }
-        // Large trust stores have authorities that ended long ago, and that nobody misses.
-        let certificates = facts.certificates + facts.authorities.filter { $0.endTime > now - Diagnosis.notice }
-        var seen: Set<String> = []
-        for certificate in certificates where seen.insert(certificate.pem).inserted { examineEnd(certificate, now) }
-    }
-
-    private mutating func examineEnd(_ certificate: Certificate, _ now: WallTime) {
-        guard certificate.endTime < now + Diagnosis.notice else { return }
-        let word = certificate.endTime < now ? "ended" : "ends"
-        find(
-            certificate.endTime < now ? .error : .warning, "certificate.\(word)",
-            "the certificate of \(certificate.subject.printable) \(word) at \(Instant.text(certificate.endTime.timestamp))",
-            why: "No connection that depends on it can be made after that.",
-            fix: "replace its file, which a running broker notices; if 'martlet secure' has made it, call that again")
+        // An etcd without logins refuses a broker that has one.
+        if let problem = facts.etcdProblem, facts.openEtcd == nil {
+            find(
+                .error, "etcd.unavailable", problem,
+                why: "The broker cannot start without etcd. If it runs, topics, settings and leaders cannot change.",
+                fix: """
+                    stop no broker; start more than half of etcd's members, and check the settings martlet.metadata.store.*; \
+                    martlet doctor --profile NAME says what the running brokers see
+                    """)
+        }
+        let ends =
+            facts.certificates.map { CertificateEnd($0, isAuthority: false) }
+            + facts.authorities.map { CertificateEnd($0, isAuthority: true) }
+        var seen: Set<CertificateEnd> = []
+        for end in ends where !seen.contains(end) {
+            seen.insert(end)
+            examine(end, place: "this machine", now: now)
+        }
     }
 }
 
-extension Certificate {
-    fileprivate var endTime: WallTime { WallTime(timestamp: end * 1_000) }
+extension CertificateEnd {
+    fileprivate init(_ certificate: Certificate, isAuthority: Bool) {
+        self.init(subject: certificate.subject, timestamp: certificate.end * 1_000, isAuthority: isAuthority)
+    }
 }

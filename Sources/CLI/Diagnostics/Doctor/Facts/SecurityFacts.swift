@@ -5,7 +5,7 @@ import MartletTLS
 package struct SecurityFacts {
     /// Why the settings must not serve the data that `martlet secure` has prepared.
     var openData: String?
-    /// Why listeners cannot have TLS.
+    /// Why listeners, or connections to etcd, cannot have TLS.
     var problems: [TLSError] = []
     var weakCipherSuites: [(listener: String, suites: [String])] = []
     /// The certificates that the broker presents.
@@ -13,4 +13,6 @@ package struct SecurityFacts {
     var authorities: [Certificate] = []
     /// A member of etcd that responds without a login.
     var openEtcd: HostPort?
+    /// Why etcd serves no read with the broker's settings.
+    var etcdProblem: String?
 }

@@ -1,8 +1,10 @@
 import MartletAdminCore
 import MartletArgumentParsing
 import MartletCommandSession
+import MartletKafkaMessages
 import MartletPlainText
-import MartletRuntime
+import MartletServerAdmin
+import MartletTextFormats
 
 struct ClusterBrokersCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
@@ -15,51 +17,95 @@ struct ClusterBrokersCommand: ParsableCommand {
             examples: [
                 Example("all brokers", "martlet cluster brokers"),
                 Example("one JSON object per line", "martlet cluster brokers --json"),
-                Example("wait before the next broker is restarted", "martlet cluster brokers --wait"),
-            ], seeAlso: ["martlet cluster balance", "martlet cluster demote", "martlet topic describe"])
+                Example("wait until a restarted broker has caught up", "martlet cluster brokers --wait"),
+            ], seeAlso: ["martlet cluster can-stop", "martlet cluster balance", "martlet cluster demote", "martlet topic describe"])
     }
 
-    @Flag(help: "Wait until all brokers run and all replicas are in sync.")
+    @Flag(help: "Wait until all brokers and etcd work, and all replicas are in sync. \(RepeatedCheck.waitHelp)")
     var wait = false
     @Flag(help: "Write one JSON object per line.")
     var json = false
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        try ClusterSession.run(connection) { show($0, WaitNotice($0.terminal)) }
+        guard wait else { return try ClusterSession.run(connection, show) }
+        try RepeatedCheck.run(connection, repeats: true) { cluster, completion in
+            cluster.checkCompleteness(completion: completion)
+        } completion: { session, answer in
+            if answer.obstacles.isEmpty { return show(session) }
+            session.refuse(
+                "the time is up: \(answer.reasons.joined(separator: "; "))",
+                "'\(session.hint("martlet doctor"))' says more.")
+        }
     }
 
-    private func show(_ session: ClusterSession, _ notice: WaitNotice) {
+    /// Versions and maintenance are left out if the brokers do not tell them.
+    private func show(_ session: ClusterSession) {
         session.call(session.admin.cluster.layout) { layout in
-            session.write(json ? layout.brokerSummaries.jsonLines : layout.brokerTable.fitted)
-            session.finish()
+            session.admin.cluster.check(CheckClusterRequest()) { check in
+                BalancerAdmin(client: session.client).brokersInMaintenance { maintained in
+                    guard !session.hasFinished else { return }
+                    let rows = layout.brokerSummaries.map {
+                        BrokerRow($0, check: try? check.get(), inMaintenance: try? maintained.get())
+                    }
+                    session.write(json ? rows.jsonLines : table(of: rows).fitted)
+                    session.finish()
+                }
+            }
         }
     }
-}
 
-extension ClusterLayout {
-    fileprivate var brokerTable: TextTable {
+    private func table(of rows: [BrokerRow]) -> TextTable {
         var table = TextTable(
-            ["broker", "address", "rack", "leads", "partitions", "size", "behind", ""], overflow: .wrap)
-        for summary in brokerSummaries {
-            let broker = summary.broker
-            let load = summary.load
-            table.append([
-                "\(broker.id)", "\(broker.endpoint)", broker.rack ?? "-", "\(load.leaders)",
-                "\(summary.partitionCount)",
-                byteCountText(load.size), "\(load.behind)", broker.stateText,
-            ])
-        }
+            ["broker", "address", "version", "rack", "leads", "partitions", "size", "behind", ""], overflow: .wrap)
+        for row in rows { table.append(row.cells) }
         return table
     }
 }
 
-extension RegisteredBroker {
+/// Each optional is nil if it is unknown.
+private struct BrokerRow: JSONRepresentable {
+    private let summary: BrokerSummary
+    private let responds: Bool?
+    private let isInMaintenance: Bool?
+    private var version: String?
+
+    init(_ summary: BrokerSummary, check: CheckClusterResponse?, inMaintenance: Set<Int32>?) {
+        self.summary = summary
+        let checked = check?.brokers.first { $0.brokerId == summary.broker.id }
+        responds = check == nil ? nil : checked != nil
+        isInMaintenance = inMaintenance?.contains(summary.broker.id)
+        guard let checked, !checked.softwareVersion.isEmpty else { return }
+        version = checked.softwareVersion + (checked.commit.isEmpty ? "" : "+\(checked.commit.prefix(8))")
+    }
+
+    var cells: [String] {
+        let broker = summary.broker
+        let load = summary.load
+        return [
+            "\(broker.id)", "\(broker.endpoint)", version ?? "-", broker.rack ?? "-", "\(load.leaders)",
+            "\(summary.partitionCount)", byteCountText(load.size), "\(load.behind)", stateText,
+        ]
+    }
+
+    var json: JSON {
+        summary.json.merging(
+            JSON(members: [
+                "version": .nullable(version), "responds": responds.map(JSON.bool) ?? .null,
+                "maintenance": isInMaintenance.map(JSON.bool) ?? .null,
+            ]))
+    }
+
     /// Empty for a healthy broker.
-    fileprivate var stateText: String {
+    private var stateText: String {
         var states: [String] = []
-        if isFenced { states.append("fenced") }
-        if let demotion { states.append("demoted \(demotion.reason)") }
+        if summary.broker.isFenced {
+            states.append("fenced")
+        } else if responds == false {
+            states.append("no response")
+        }
+        if let demotion = summary.broker.demotion { states.append("demoted \(demotion.reason)") }
+        if isInMaintenance == true { states.append("in maintenance") }
         return states.joined(separator: ", ")
     }
 }

@@ -13,8 +13,9 @@ struct DoctorCommand: ParsableCommand {
                 Without --bootstrap this command checks the machine for a broker with the given options: limits, \
                 memory, the clock, the disk and the duration of its syncs, addresses, and conflicting settings. It can \
                 run while the broker runs, and leaves nothing behind. With --bootstrap it checks a running cluster: \
-                whether its advertised addresses can be reached, clocks, versions, partitions and disks. With \
-                --bootstrap and options of a broker it checks both.
+                whether its advertised addresses can be reached, etcd, certificates, clocks, versions, partitions and \
+                disks. With --bootstrap and options of a broker it checks both. Without either it checks the cluster of \
+                the current profile, if there is one.
                 Each finding comes with a solution. The command ends with status 1 if there is an error.
                 """,
             examples: [
@@ -47,7 +48,8 @@ struct DoctorCommand: ParsableCommand {
 
     func run() throws {
         var diagnosis = Diagnosis()
-        let namesCluster = bootstrap != nil || commandConfig != nil || profile != nil
+        let hasClusterOptions = bootstrap != nil || commandConfig != nil || profile != nil
+        let namesCluster = try hasClusterOptions || (broker.isEmpty && Profiles().current != nil)
         if !namesCluster || !broker.isEmpty {
             diagnosis.examineHere(data: broker.data, hasOptions: !broker.isEmpty) { try broker.configurationInput() }
         }

@@ -35,9 +35,11 @@ extension LagTimeline {
         let beginning =
             episode.beganAfter.map { "began between \(timeText($0)) and \(timeText(episode.beganBy))" }
             ?? "began before \(timeText(episode.beganBy))"
-        let peak = "peaked with \(counted(episode.peakLag, "record")) at \(timeText(episode.peakTime))"
-        let end = episode.endedBy.map { "was back to normal at \(timeText($0))" } ?? "is not back to normal"
-        return "the lag \(beginning), \(peak), and \(end)"
+        let peak = "\(counted(episode.peakLag, "record")) at \(timeText(episode.peakTime))"
+        guard let end = episode.endedBy else {
+            return "the lag \(beginning), had reached \(peak), and is not back to normal"
+        }
+        return "the lag \(beginning), peaked with \(peak), and was back to normal at \(timeText(end))"
     }
 
     /// A time in UTC that the commands read too. Samples are taken at whole seconds, unless the interval is very short.

@@ -54,7 +54,9 @@ function describeEpisode({ beganAfter, beganBy, peakTime, peakLag, endedBy }, in
   const beginning = beganAfter == null
     ? `before ${moment(beganBy)}`
     : `between ${range(beganAfter, beganBy, moment, interval)}`;
-  const peak = `It peaked with ${format.count(peakLag, "record")} at ${moment(peakTime)}`;
+  // A lag that lasts may have grown since the last sample.
+  const verb = endedBy == null ? "had reached" : "peaked with";
+  const peak = `It ${verb} ${format.count(peakLag, "record")} at ${moment(peakTime)}`;
   const end = endedBy == null ? "is not back to normal" : `was back to normal at ${moment(endedBy)}`;
   return h("p", h("strong", `The lag began ${beginning}.`), ` ${peak}, and ${end}.`);
 }

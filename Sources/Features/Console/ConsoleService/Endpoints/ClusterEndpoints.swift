@@ -63,7 +63,8 @@ enum ClusterEndpoints {
         examination.start { [unowned examination] in
             var diagnosis = Diagnosis()
             diagnosis.examine(examination.facts)
-            call.respond(HTTPResponse(listing.json(diagnosis.findings)))
+            let observations = JSON(members: ["observations": .array(diagnosis.observations.map(\.json))])
+            call.respond(HTTPResponse(listing.json(diagnosis.findings).merging(observations)))
         }
     }
 

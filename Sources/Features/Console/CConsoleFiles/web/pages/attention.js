@@ -36,11 +36,17 @@ export function demotionNotice({ id, demotion }) {
     `The demotion ends after ${format.duration(waitMs)} without symptoms.`);
 }
 
+/** One folded line for requests that have failed. Their cause is among the findings. */
+export function incomplete(title, problems) {
+  if (problems.length === 0) return null;
+  return h("details", h("summary", muted(title)), [...new Set(problems)].map(problem => h("p", muted(problem))));
+}
+
 function groupCards({ behind, deadLetters, problems = [] }) {
   const isCalm = behind.length === 0 && deadLetters.length === 0 && problems.length === 0;
   const allGroups = address("groups", null, { sort: "-lag" });
   return [
-    problems.map(problem => notice("warn", `Some groups could not be checked: ${problem}`)),
+    incomplete("Some groups could not be checked", problems),
     isCalm && h("p.calm", muted("No group is falling behind, and no dead letters are waiting.")),
     card({ title: "Groups that are behind", tone: "warn", rows: behind.map(behindRow), more: allGroups }),
     card({ title: "Dead letters", tone: "bad", rows: deadLetters.map(deadLettersRow), more: address("groups") }),

@@ -1,19 +1,23 @@
 import * as api from "../api.js";
 import { chart } from "../charts.js";
-import { h } from "../dom.js";
+import { h, patch } from "../dom.js";
 import * as format from "../format.js";
 import { offer } from "../permissions.js";
 import { Poll } from "../poll.js";
 import { address } from "../router.js";
 import { column, numeric, prose, table } from "../table.js";
 import { badge, facts, muted, notice, pageHeader, part, right, section, stateBadge, stats } from "../widgets.js";
-import { attention, demotionNotice } from "./attention.js";
+import { attention, demotionNotice, incomplete } from "./attention.js";
 import { CREATE_TOPIC } from "./topic-changes.js";
 import { health } from "./topics.js";
 
 const FINDINGS_INTERVAL = 60_000;
 const NEEDS = right("describe", "cluster");
+/** Errors about the earlier of these cause those about the later ones. */
+const CAUSES = ["etcd", "certificate", "broker", "partitions"];
+const DEPENDENCIES = { etcd: "etcd", backup: "Backup" };
 let lastFindings;
+let lastBrokerStates;
 
 const BROKERS = [
   column("Broker", "id", id => offer(right("describe-configs", "cluster"),
@@ -70,10 +74,13 @@ export function overviewPage(signal) {
   const placeholder = `The last hour appears here${api.session.secured ? ", if you may describe the cluster" : ""}.`;
   const history = { samples: data => data.history, placeholder };
   const bytes = { In: "bytesInPerSecond", Out: "bytesOutPerSecond" };
+  refreshOnChange(signal, cluster, findings);
   return [
     pageHeader("Overview", muted("Cluster ", h("code", api.session.clusterId))),
+    excerpt(signal, findings, errorList),
     attention(signal),
     part(signal, cluster, summary, NEEDS),
+    excerpt(signal, findings, dependencies),
     h("div.charts",
       chart(signal, cluster, { title: "Throughput", series: bytes, unit: format.byteRate, ...history }),
       chart(signal, cluster, { title: "Records", series: { In: "recordsInPerSecond" }, unit: format.rate, ...history })),
@@ -91,6 +98,26 @@ function loadFindings() {
     lastFindings.response.catch(() => lastFindings = null);
   }
   return lastFindings.response;
+}
+
+/** Repeats the checks at once when a broker fails or returns. */
+function refreshOnChange(signal, cluster, findings) {
+  cluster.watch(({ data }) => {
+    if (!data) return;
+    const states = data.brokers.map(broker => broker.state).join();
+    const hasChanged = lastBrokerStates !== undefined && states !== lastBrokerStates;
+    lastBrokerStates = states;
+    if (!hasChanged) return;
+    lastFindings = null;
+    findings.refresh();
+  }, signal);
+}
+
+/** Shows some of the data of a poll, whose loading and failure another part shows. */
+function excerpt(signal, poll, render) {
+  const element = h("div.stack");
+  poll.watch(({ data }) => patch(element, data && render(data)), signal);
+  return element;
 }
 
 /** A plan is expensive too, so it is requested only if the findings say that it has moves. They show their own failure. */
@@ -114,7 +141,7 @@ function summary(cluster) {
   const running = cluster.brokers.filter(broker => broker.state === "running").length;
   return [
     cluster.brokers.map(demotionNotice),
-    cluster.problems.map(problem => notice("warn", problem)),
+    incomplete("Some figures are incomplete", cluster.problems),
     stats({
       Brokers: [running, muted(` of ${cluster.brokers.length} running`)],
       Topics: h("a.name", { href: address("topics") }, format.number(cluster.topics)),
@@ -136,7 +163,7 @@ function machines({ brokers }) {
 }
 
 function scrubberTable({ brokers, problems }) {
-  return section("Scrubber", problems.map(problem => muted(problem)), table("scrubbers", SCRUBBERS, brokers));
+  return section("Scrubber", incomplete("Some brokers are missing", problems), table("scrubbers", SCRUBBERS, brokers));
 }
 
 function scrubberActivity(running, { enabled, checkedReplicas, totalReplicas }) {
@@ -158,14 +185,42 @@ function diskUsage(total, { usableBytes }) {
   return [h("progress.usage", { value: used, class: used > 0.9 && "bad", "aria-label": "Used" }), `${Math.round(used * 100)}%`];
 }
 
+function dependencies({ observations = [] }) {
+  const shown = observations.filter(({ subject }) => subject in DEPENDENCIES);
+  return shown.length > 0 && facts(shown.map(({ subject, state }) => [DEPENDENCIES[subject], state]));
+}
+
+/** A demotion has a notice of its own at the top. */
+const isAtTop = ({ severity, code }) => severity === "error" && code !== "broker.demoted";
+
+function causeRank({ code }) {
+  const index = CAUSES.indexOf(code.split(".")[0]);
+  return index < 0 ? CAUSES.length : index;
+}
+
+/** The likely cause with its remedy, and then the other errors. */
+function errorList({ items }) {
+  const [cause, ...others] = items.filter(isAtTop).sort((first, second) => causeRank(first) - causeRank(second));
+  return cause && [notice("bad", h("div.stack", h("strong", cause.what), explanation(cause))), foldedFindings(others)];
+}
+
 function findingList({ items, total, problems = [] }) {
-  const finding = ({ code, severity, what, why, fix }) => h("details", { key: code },
-    h("summary", stateBadge(severity), " ", what),
-    facts([["Why it matters", why], ["What to do", fix], ["Check", h("code", code)]]));
   return [
     problems.map(problem => notice("warn", problem)),
     total === 0 && problems.length === 0 && notice("good", h("code", "martlet doctor"), " finds nothing wrong."),
-    total > 0 && h("div.findings", { key: "findings" }, items.map(finding)),
+    items.some(isAtTop) && muted("The errors are at the top of the page."),
+    foldedFindings(items.filter(finding => !isAtTop(finding))),
     total > items.length && muted(h("code", "martlet doctor"), ` shows all ${format.number(total)}.`),
   ];
+}
+
+function foldedFindings(findings) {
+  const folded = finding => h("details", { key: finding.code },
+    h("summary", stateBadge(finding.severity), " ", finding.what),
+    explanation(finding));
+  return findings.length > 0 && h("div.findings", { key: "findings" }, findings.map(folded));
+}
+
+function explanation({ code, why, fix }) {
+  return facts([["Why it matters", why], ["What to do", fix], ["Check", h("code", code)]]);
 }
