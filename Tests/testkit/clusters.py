@@ -31,6 +31,7 @@ def etcd_path():
 
 class Etcd:
     def __init__(self, directory, host="127.0.0.1"):
+        directory.mkdir(exist_ok=True)
         self.log = directory / "etcd.log"
         client, peer = (f"http://{host}:{port}" for port in reserve_ports(2))
         # The value of martlet.metadata.store for a cluster of this name.
@@ -53,6 +54,7 @@ class Etcd:
             f"default={peer}",
         ]
         self.url = client
+        self.peer_url = peer
         self.process = None
 
     def is_healthy(self):
@@ -175,6 +177,31 @@ class Cluster:
     def heal(self):
         """Waits until every replica is in sync."""
         self.call("cluster", "brokers", "--wait")
+
+
+class ThreeMachines(Cluster):
+    """Broker N and the member mN of etcd have the host 127.0.1.N. The brokers' settings name only m1 and m2."""
+
+    def __init__(self, directory, settings=None):
+        super().__init__(directory, settings)
+        self.members = [Etcd(directory / f"member-{n}", f"127.0.1.{n}") for n in (1, 2, 3)]
+        peers = ",".join(f"m{n}={member.peer_url}" for n, member in enumerate(self.members, 1))
+        endpoints = ",".join(member.url.removeprefix("http://") for member in self.members[:2])
+        for n, (broker, member) in enumerate(zip(self.brokers, self.members), 1):
+            member.command += ["--name", f"m{n}", "--initial-cluster", peers]
+            broker.host = f"127.0.1.{n}"
+            broker.settings["martlet.metadata.store"] = f"etcd://{endpoints}/tested"
+            broker.settings["martlet.http.listeners"] = f"127.0.0.1:{reserve_port()}"
+
+    def __enter__(self):
+        for member in self.members:
+            member.__enter__()
+        self.start(self.brokers)
+        return self
+
+    def __exit__(self, *_):
+        for process in self.brokers + self.members:
+            process.__exit__()
 
 
 class KafkaNode(brokers.Kafka):

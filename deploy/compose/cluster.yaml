@@ -8,9 +8,10 @@ x-broker: &broker
   stop_grace_period: 2m
   read_only: true
   depends_on: [etcd-1, etcd-2, etcd-3]
-  # With this, `up --wait` returns when a broker has caught up, and the next one may be restarted.
+  # With this, `up --wait` returns when a broker has caught up, and the next one may be restarted. A broker that was
+  # healthy once stays so during an outage of etcd.
   healthcheck:
-    test: [CMD, curl, --fail, --silent, "http://127.0.0.1:9644/health/in-sync"]
+    test: [CMD, curl, --fail, --silent, "http://127.0.0.1:9644/health/in-sync?probe=readiness"]
     interval: 2s
     start_period: 24h
 

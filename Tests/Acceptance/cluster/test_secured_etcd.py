@@ -1,6 +1,8 @@
 """The certificate or the users of etcd change while a broker runs."""
 
+import base64
 import json
+import shutil
 import urllib.request
 
 import pytest
@@ -96,3 +98,48 @@ def test_the_doctor_names_a_refused_password_and_a_denied_permission(tmp_path):
             await_findings(broker, "etcd.permission")
             post(etcd, "user/grant", token, user="broker", role="root")
             await_findings(broker)
+
+
+def test_a_user_who_is_not_root_sees_the_members_and_an_emptied_etcd(tmp_path):
+    (tmp_path / "password").write_text("secret\n")
+
+    def enable_logins():
+        wait_until(etcd.is_healthy)
+        for name in "root", "broker":
+            post(etcd, "role/add", name=name)
+            post(etcd, "user/add", name=name, password="secret")
+            post(etcd, "user/grant", user=name, role=name)
+        first, end = (base64.b64encode(key).decode() for key in (b"/martlet/tested/", b"/martlet/tested0"))
+        post(etcd, "role/grant", name="broker", perm={"permType": "READWRITE", "key": first, "range_end": end})
+        post(etcd, "enable")
+
+    with Etcd(tmp_path) as etcd:
+        enable_logins()
+        settings = {
+            "martlet.metadata.store": etcd.store,
+            "martlet.metadata.store.user": "broker",
+            "martlet.metadata.store.password.file": tmp_path / "password",
+        }
+        with brokers.Martlet(tmp_path / "broker", settings) as broker:
+            assert "1 of 1 member serving" in run(broker, "doctor", "--strict", status=0).stdout
+            etcd.__exit__()
+            shutil.rmtree(tmp_path / "etcd")
+            etcd.__enter__()
+            await_findings(broker, "etcd.emptied")
+            assert "stop no broker" in run(broker, "doctor").stdout
+            enable_logins()
+            await_findings(broker, "etcd.unfollowed")
+            run(broker, "cluster", "recover", "--yes", status=0)
+            await_findings(broker)
+
+
+def test_the_doctor_watches_the_certificate_for_etcd(tmp_path):
+    authority = Identity(tmp_path)
+    client = authority.issue("O=brokers", days=1)
+    etcd = EtcdWithTLS(tmp_path, authority)
+    etcd.certify(authority, "--client-cert-auth", "--trusted-ca-file", authority.chain_file)
+    files = {f"martlet.metadata.store.{kind}.file": client.file for kind in ("certificate", "key")}
+    with etcd, brokers.Martlet(tmp_path / "broker", etcd.broker_settings | files) as broker:
+        wait_until(lambda: "the certificate of O=brokers" in run(broker, "doctor", status=0).stdout)
+        client.file.write_bytes(client.chain_pem)
+        wait_until(lambda: "[tls.unusable]" in run(broker, "doctor").stdout, interval=1)

@@ -1,10 +1,12 @@
 """The overview, the cluster's name and colour, and the lag history, in Chromium."""
 
 import shutil
+from types import SimpleNamespace
 
 import pytest
 
 from testkit import consoles, groups, queues
+from testkit.clusters import ThreeMachines
 from testkit.consoles import Console, expect
 from testkit.http_api import Api
 from testkit.waiting import wait_until
@@ -46,6 +48,10 @@ def test_the_overview_leads_to_the_time_at_which_a_lag_began(console):
     console.inspect("Groups that are behind", "500 records, no members")
     console.follow("billing")
     console.inspect("The lag began between", "It had reached 500 records", "is not back to normal")
+    console.page.set_viewport_size({"width": 390, "height": 800})
+    zone = console.main.locator("figcaption small").first
+    assert zone.evaluate("zone => zone.offsetHeight < 2 * parseFloat(getComputedStyle(zone).fontSize)"), "one line"
+    console.page.set_viewport_size({"width": 1280, "height": 800})
     console.open("groups")
     console.shows("Members", "Behind", "Dead letters", "min")
     console.open("topics")
@@ -88,3 +94,19 @@ def test_the_name_and_each_colour_are_in_the_frame_the_title_and_the_login_page(
     console.page.reload()
     expect(console.page).to_have_title("⚪ Production <b> · Clients · Martlet")
     expect(console.page.locator(".sidebar .cluster-name")).to_have_text("Production <b>")
+
+
+def test_the_overview_shows_etcd_and_begins_with_the_cause_of_an_outage(browser, tmp_path):
+    with ThreeMachines(tmp_path) as cluster:
+        cluster.call("topic", "create", "orders")
+        site = SimpleNamespace(url=f"http://{cluster.brokers[0].settings['martlet.http.listeners']}", key=None)
+        with Console(browser, site) as console:
+            console.open()
+            console.inspect("3 of 3 members serving", "Backup", "not configured")
+            for process in [*cluster.members[1:], cluster.brokers[2]]:
+                process.__exit__()
+            notices = console.main.locator(".notice")
+            expect(notices.first).to_contain_text("etcd does not respond", timeout=120_000)
+            expect(notices).to_have_count(1)
+            console.inspect("stop no broker", "0 of 3 members serving")
+            assert "Connection refused" not in console.main.inner_text()

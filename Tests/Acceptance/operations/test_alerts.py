@@ -38,6 +38,8 @@ DEMOTED = 'martlet_broker_demoted{instance="a",broker="3",symptom="unresponsive"
 MEASUREMENT = 'martlet_broker_demotion_measurement_seconds{instance="a",broker="3",symptom="unresponsive"}'
 SYMPTOM = 'martlet_broker_symptom_seconds{instance="a",broker="3",symptom="unresponsive"}'
 SICK = {"broker": "3", "symptom": "unresponsive"}
+CERTIFICATE = 'martlet_certificate_end_timestamp_seconds{kind="own"}'
+DAY = 86_400
 # The stories of alerts that show their value use this one.
 VALUE = "0.8"
 
@@ -229,6 +231,16 @@ STORIES = {
         17,
         {"kind": "groups"},
     ),
+    "a member of etcd is dead": ("EtcdMemberDown", {'martlet_etcd_member_up{member="a"}': "1x5 0x10"}, 12, {"member": "a"}),
+    "a member of etcd restarts": ("EtcdMemberDown", {'martlet_etcd_member_up{member="a"}': "1x9 0x2"}, 12, None),
+    "etcd grows": ("EtcdQuotaFills", {"martlet_etcd_member_size_bytes": "55+1x20", "martlet_etcd_member_quota_bytes": "100x20"}, 18, {}),
+    "etcd is corrupt": ("EtcdAlarm", {"martlet_etcd_member_alarms": "0x5 1x5"}, 9, {}),
+    "a certificate has 20 days": ("CertificateExpiresInWeeks", {CERTIFICATE: f"{20 * DAY}x20"}, 15, {"kind": "own"}),
+    "a certificate has 40 days": ("CertificateExpiresInWeeks", {CERTIFICATE: f"{40 * DAY}x20"}, 15, None),
+    "a certificate has one day": ("CertificateExpiresInDays", {CERTIFICATE: f"{DAY}x20"}, 15, {"kind": "own"}),
+    "a key store is broken": ("KeyStoreUnusable", {"martlet_tls_files_unusable": "0x5 1x10"}, 12, {}),
+    "topics have a minimum of one": ("ReplicationUnsafe", {"martlet_unsafe_topics": "2x70"}, 65, {}),
+    "a setting is overruled": ("SettingOverruled", {"martlet_overruled_settings": "1x70"}, 65, {}),
     "etcd is full": ("EtcdFull", {'martlet_etcd_problem{problem="full"}': "0x5 1x5"}, 7, {}),
     "there was nothing new to commit": ("GroupNeverCommits", {UNCOMMITTED: "50x120", END: "50x120"}, 60, None),
 }

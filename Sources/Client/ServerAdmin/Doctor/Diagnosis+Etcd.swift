@@ -6,7 +6,8 @@ import MartletRestartSafety
 /// Checks of what the brokers of a cluster say about etcd.
 extension Diagnosis {
     private static let freeingSpace = """
-        martlet etcd defragment; if that frees too little, raise etcd's quota-backend-bytes and restart its members one by one
+        martlet etcd defragment FOLDER (with an etcd of your own: etcdctl defrag --cluster, then etcdctl alarm disarm); \
+        if that frees too little, raise etcd's quota-backend-bytes and restart its members one by one
         """
     private static let startingEtcd = "sudo systemctl start martlet-etcd (or etcd, if you have set it up yourself)"
     /// Brokers refuse new topics from 80 % on.
@@ -83,7 +84,7 @@ extension Diagnosis {
                 .error, "etcd.unavailable", "etcd does not respond to \(brokers)\(cause)", why: standstill,
                 fix: """
                     stop no broker; start more than half of etcd's members: \(Self.startingEtcd); if their data is lost: \
-                    martlet etcd reset, then martlet cluster recover
+                    martlet etcd reset FOLDER (or start an empty etcd), then martlet cluster recover
                     """)
         case .loginsDisabled:
             find(

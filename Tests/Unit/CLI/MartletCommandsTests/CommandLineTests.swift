@@ -26,7 +26,7 @@ struct CommandLineTests {
         ["config", "set", "-h"], ["config", "unset", "-h"], ["cluster", "-h"], ["cluster", "describe", "-h"],
         ["cluster", "brokers", "-h"], ["cluster", "move", "-h"], ["cluster", "drain", "-h"],
         ["cluster", "balance", "-h"], ["cluster", "cancel", "-h"], ["cluster", "remove", "-h"],
-        ["cluster", "demote", "-h"], ["quota", "-h"],
+        ["cluster", "demote", "-h"], ["cluster", "can-stop", "-h"], ["quota", "-h"],
         ["quota", "get", "-h"], ["user", "create", "-h"], ["profile", "use", "-h"],
         ["quota", "set", "-h"], ["quota", "unset", "-h"], ["log", "-h"], ["log", "dump", "-h"],
         ["log", "verify", "-h"], ["doctor", "-h"], ["bench", "-h"], ["bench", "produce", "-h"],

@@ -62,6 +62,46 @@ groups:
         for: 0s
         labels: {severity: page}
         annotations: {summary: 'the broker does not follow the metadata in etcd any more: its log says why'}
+      - alert: EtcdMemberDown
+        expr: 'min by (member) (martlet_etcd_member_up) == 0'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'a member of etcd does not work: stop no other machine, and see martlet doctor'}
+      - alert: EtcdQuotaFills
+        expr: 'max by (member) (martlet_etcd_member_size_bytes / martlet_etcd_member_quota_bytes) >= 0.6'
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: 'etcd has used 60 % of its quota, and new topics are refused at 80 %: martlet doctor says how to make space'}
+      - alert: EtcdAlarm
+        expr: 'max(martlet_etcd_member_alarms) > 0 unless max(martlet_etcd_problem{problem="full"}) > 0'
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: 'etcd has raised an alarm, and refuses changes: martlet doctor names it'}
+      - alert: CertificateExpiresInWeeks
+        expr: 'abs(martlet_certificate_end_timestamp_seconds - time()) < 30 * 86400'
+        for: 10m
+        labels: {severity: ticket}
+        annotations: {summary: 'a certificate expires within 30 days, or has just expired: martlet doctor says how to renew it'}
+      - alert: CertificateExpiresInDays
+        expr: 'martlet_certificate_end_timestamp_seconds{kind="own"} - time() < 3 * 86400'
+        for: 10m
+        labels: {severity: page}
+        annotations: {summary: 'a certificate of the broker expires within three days, and new connections fail then'}
+      - alert: KeyStoreUnusable
+        expr: 'martlet_tls_files_unusable > 0'
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: 'the broker cannot read its keys or certificates, so its next start would fail: martlet doctor names the file'}
+      - alert: ReplicationUnsafe
+        expr: 'max(martlet_unsafe_topics) > 0'
+        for: 1h
+        labels: {severity: ticket}
+        annotations: {summary: 'topics with three replicas have min.insync.replicas=1, so an acknowledged record may have one copy'}
+      - alert: SettingOverruled
+        expr: 'martlet_overruled_settings > 0'
+        for: 1h
+        labels: {severity: ticket}
+        annotations: {summary: 'a setting of the broker has no effect, because the metadata has another value: martlet doctor names it'}
       - alert: ReplicasOffline
         expr: 'kafka_server_replicamanager_offlinereplicacount > 0'
         for: 1m

@@ -58,12 +58,13 @@ spec:
             httpGet: {path: /health/live, port: 9644, scheme: {{ $scheme }}}
             timeoutSeconds: 5
             failureThreshold: 6
-          # Updates and evictions wait for this before they take the next broker.
+          # Updates and evictions wait for this before they take the next broker. It checks the whole cluster until it has
+          # passed once. After that an outage of etcd or of another broker does not fail it.
           readinessProbe:
-            httpGet: {path: /health/in-sync, port: 9644, scheme: {{ $scheme }}}
+            httpGet: {path: "/health/in-sync?probe=readiness", port: 9644, scheme: {{ $scheme }}}
             initialDelaySeconds: {{ .Values.readinessDelaySeconds }}
             periodSeconds: 3
-            timeoutSeconds: 3
+            timeoutSeconds: 10
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
             {{- include "martlet.settingMounts" . | nindent 12 }}
