@@ -13,6 +13,7 @@ from testkit import brokers
 from testkit.certificates import Identity
 from testkit.cli import call, findings, martlet, run
 from testkit.clusters import Etcd, ThreeMachines
+from testkit.programs import Program
 from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_for_value, wait_until
 
@@ -174,8 +175,8 @@ def test_a_move_holds_up_its_brokers_and_a_whole_cluster_becomes_ready_again(clu
     cluster.call("cluster", "move", "moved", "--to", "1,2")
     cluster.call("topic", "delete", "orders", "--yes")
     cluster.call("cluster", "demote", "3")
-    cluster.call("cluster", "move", "moved", "--to", "1,2,3", "--no-wait")
-    await_obstacles(first, "2", {"partitions.moving"})
+    with Program(first.binary, "cluster", "move", "moved", "--to", "1,2,3", "-b", first.address):
+        await_obstacles(first, "2", {"partitions.moving"})
     cluster.call("cluster", "demote", "3", "--undo")
     cluster.call("cluster", "can-stop", "2", "--wait")
 

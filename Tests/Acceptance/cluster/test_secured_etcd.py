@@ -129,7 +129,7 @@ def test_a_user_who_is_not_root_sees_the_members_and_an_emptied_etcd(tmp_path):
             assert "stop no broker" in run(broker, "doctor").stdout
             enable_logins()
             await_findings(broker, "etcd.unfollowed")
-            run(broker, "cluster", "recover", "--yes", status=0)
+            run(broker, "cluster", "recover", status=0)
             await_findings(broker)
 
 
