@@ -45,7 +45,9 @@ extension ClusterAdmin {
     /// Finds what does not run, or is not in sync. With Kafka or an earlier Martlet, only the metadata is judged.
     package func checkCompleteness(completion: @escaping AdminCompletion<CheckClusterResponse>) {
         check(CheckClusterRequest()) { result in
-            guard case .failure(let error) = result, error.code == .unsupportedVersion else { return completion(result) }
+            guard case .failure(let error) = result, error.code == .unsupportedVersion else {
+                return completion(result)
+            }
             layout { layout in
                 completion(layout.map { CheckClusterResponse(obstacles: ClusterState($0).obstaclesToCompleteness) })
             }

@@ -61,7 +61,8 @@ extension ClusterState {
         }
         guard members.hasMajority else {
             let working = members.workingVoterCount
-            let reason = "etcd cannot be used: \(working) of its \(counted(members.voterCount, "member")) serve requests"
+            let reason =
+                "etcd cannot be used: \(working) of its \(counted(members.voterCount, "member")) serve requests"
             return [Obstacle(code: "etcd.unavailable", reason: reason, count: members.majority - working)]
         }
         return brokers.compactMap { broker in
@@ -88,7 +89,8 @@ extension ClusterState {
             let reason = "etcd has too few members on other machines for a majority"
             return [Obstacle(code: "etcd.downtime", reason: reason, count: copies.needed - copies.total)]
         case .temporary?:
-            let reason = "etcd would lose its majority: it needs \(copies.needed) members, and would have \(copies.working)"
+            let reason =
+                "etcd would lose its majority: it needs \(copies.needed) members, and would have \(copies.working)"
             let loss = Obstacle(code: "etcd.majority", reason: reason, count: copies.needed - copies.working)
             return [loss] + failedMembers
         }
@@ -99,7 +101,9 @@ extension ClusterState {
         guard let members = etcdMembers else { return [] }
         let brokerHosts = Set(brokers.flatMap(\.hosts))
         let unplaced = members.filter { $0.isWorking && brokerHosts.isDisjoint(with: $0.hosts) }
-        guard !unplaced.isEmpty, !failedMembers.isEmpty, members.workingVoterCount == members.majority else { return [] }
+        guard !unplaced.isEmpty, !failedMembers.isEmpty, members.workingVoterCount == members.majority else {
+            return []
+        }
         let reason = "etcd can lose no further member, and the machines of \(named(unplaced.map(\.name))) are unknown"
         return [Obstacle(code: "etcd.majority", reason: reason, remaining: 1)] + failedMembers
     }
@@ -128,7 +132,8 @@ extension ClusterState {
 
     private func failingStart(of broker: Broker) -> [Obstacle] {
         broker.startProblems.map { problem in
-            Obstacle(code: "broker.start", reason: "broker \(broker.id) would not start again: \(problem)", remaining: 1)
+            Obstacle(
+                code: "broker.start", reason: "broker \(broker.id) would not start again: \(problem)", remaining: 1)
         }
     }
 

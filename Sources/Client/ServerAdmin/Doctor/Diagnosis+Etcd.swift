@@ -88,7 +88,8 @@ extension Diagnosis {
                     """)
         case .loginsDisabled:
             find(
-                .error, "etcd.emptied", "etcd runs, but has lost the login of \(brokers): authentication is not enabled",
+                .error, "etcd.emptied",
+                "etcd runs, but has lost the login of \(brokers): authentication is not enabled",
                 why: "etcd was probably emptied, so only the brokers have the metadata now. \(standstill)",
                 fix: """
                     stop no broker; create the user of martlet.metadata.store.user and its role again, run etcdctl auth \

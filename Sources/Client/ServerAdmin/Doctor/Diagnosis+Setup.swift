@@ -27,7 +27,8 @@ extension Diagnosis {
         for node in cluster.nodes {
             guard let setup = node.setup else { continue }
             for used in setup.certificates {
-                let end = CertificateEnd(subject: used.subject, timestamp: used.endTimestamp, isAuthority: used.isAuthority)
+                let end = CertificateEnd(
+                    subject: used.subject, timestamp: used.endTimestamp, isAuthority: used.isAuthority)
                 users[end, default: []].insert(node.id)
             }
             examineUnusableFiles(setup.unusableFiles, of: node.id)

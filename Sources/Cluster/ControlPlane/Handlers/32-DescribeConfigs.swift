@@ -36,7 +36,9 @@ enum DescribeConfigsHandler {
                 result.configs = found.map { setting in
                     var row = Row(setting, synonyms: body.includeSynonyms, documentation: body.includeDocumentation)
                     // A cluster keeps these in its metadata, where they can be changed.
-                    if context.image.isShared, Controller.clusterDefaultNames.contains(row.name) { row.readOnly = false }
+                    if context.image.isShared, Controller.clusterDefaultNames.contains(row.name) {
+                        row.readOnly = false
+                    }
                     return row
                 }
             } catch {

@@ -12,7 +12,8 @@ struct RiskReport: Sendable {
     func write(to writer: inout ExpositionWriter) {
         writeEtcd(to: &writer)
         writeTLS(to: &writer)
-        writer.begin("martlet_overruled_settings", .gauge, "Settings of the start for which the metadata has another value.")
+        writer.begin(
+            "martlet_overruled_settings", .gauge, "Settings of the start for which the metadata has another value.")
         writer.sample(overruledSettingCount)
     }
 

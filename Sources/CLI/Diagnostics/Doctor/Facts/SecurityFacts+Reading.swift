@@ -56,7 +56,9 @@ extension SecurityFacts {
     }
 
     /// Reads a key of the cluster, with one attempt for each endpoint. Returns the last error, or nil after a success.
-    private static func problem(reading address: EtcdAddress, makeClient: (EventLoop) throws -> any EtcdClient) -> String? {
+    private static func problem(reading address: EtcdAddress, makeClient: (EventLoop) throws -> any EtcdClient)
+        -> String?
+    {
         let request = EtcdTransaction([.read(.under(address.prefix), limit: 1, namesOnly: true)])
         var problem: String? = "there is no HTTP client for etcd (Debian package libcurl4)"
         try? EventLoop.run(name: "etcd") { eventLoop in

@@ -18,7 +18,11 @@ struct ClusterBrokersCommand: ParsableCommand {
                 Example("all brokers", "martlet cluster brokers"),
                 Example("one JSON object per line", "martlet cluster brokers --json"),
                 Example("wait until a restarted broker has caught up", "martlet cluster brokers --wait"),
-            ], seeAlso: ["martlet cluster can-stop", "martlet cluster balance", "martlet cluster demote", "martlet topic describe"])
+            ],
+            seeAlso: [
+                "martlet cluster can-stop", "martlet cluster balance", "martlet cluster demote",
+                "martlet topic describe",
+            ])
     }
 
     @Flag(help: "Wait until all brokers and etcd work, and all replicas are in sync. \(RepeatedCheck.waitHelp)")

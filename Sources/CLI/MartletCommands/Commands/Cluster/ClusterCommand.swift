@@ -17,7 +17,8 @@ struct ClusterCommand: ParsableCommand {
                 Example("show what would move to empty broker 4", "martlet cluster drain 4 --dry-run"),
             ],
             subcommands: [
-                ClusterDescribeCommand.self, ClusterBrokersCommand.self, ClusterCanStopCommand.self, ClusterClientsCommand.self,
+                ClusterDescribeCommand.self, ClusterBrokersCommand.self, ClusterCanStopCommand.self,
+                ClusterClientsCommand.self,
                 ClusterVerifyCommand.self,
                 ClusterMoveCommand.self, ClusterDrainCommand.self,
                 ClusterBalanceCommand.self, ClusterMaintenanceCommand.self, ClusterDemoteCommand.self,

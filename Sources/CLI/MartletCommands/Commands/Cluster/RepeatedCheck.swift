@@ -31,9 +31,9 @@ final class RepeatedCheck {
         completion: @escaping (ClusterSession, CheckClusterResponse) -> Void
     ) throws {
         let limit = repeats && !options.$timeout.isGiven ? defaultWait : .seconds(Int64(options.timeout))
-        var connection = options
-        connection.timeout = min(options.timeout, ClusterOptions().timeout)
-        try ClusterSession.run(connection) { session in
+        // One silent broker must not use up the whole time.
+        options.timeout = min(options.timeout, ClusterOptions().timeout)
+        try ClusterSession.run(options) { session in
             RepeatedCheck(session, repeats: repeats, request: request).start(within: limit) { completion(session, $0) }
         }
     }
