@@ -232,7 +232,9 @@ def test_expiring_certificates_and_a_broken_key_store_are_named(make_broker, tmp
     ending = diagnose(broker)["certificate.ends"]
     assert "CN=broker on broker 1" in ending and "the authority CN=root" in ending
     end = int(own.certificate.not_valid_after_utc.timestamp())
-    await_metric(broker, f'martlet_certificate_end_timestamp_seconds{{usage="SSL",kind="own",subject="CN=broker"}} {end}')
+    await_metric(
+        broker, f'martlet_certificate_end_timestamp_seconds{{usage="SSL",kind="own",subject="CN=broker"}} {end}'
+    )
 
     own.file.write_text("broken")
     assert "ssl.keystore.location" in await_finding(broker, "tls.unusable")

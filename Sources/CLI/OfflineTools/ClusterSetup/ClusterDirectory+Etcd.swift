@@ -11,7 +11,7 @@ extension ClusterDirectory {
     /// - Throws: if etcd has lost the cluster.
     package func finishSetup(timeout: Interval, onWait: (String) -> Void) throws {
         let etcd = try etcdAccess.makeAdmin()
-        if (try? etcd.checkAccess()) == nil { onWait("no majority of \(etcdAccess.store) responds") }
+        if !etcd.isAccessible { onWait("no majority of \(etcdAccess.store) responds") }
         do {
             try retry(for: timeout, etcd.checkAccess)
         } catch {

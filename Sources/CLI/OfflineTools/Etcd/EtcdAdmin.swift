@@ -31,6 +31,8 @@ package struct EtcdAdmin {
     /// - Throws: unless etcd has a majority, and lets this client read the cluster's keys.
     package func checkAccess() throws { _ = try clusterID() }
 
+    package var isAccessible: Bool { (try? checkAccess()) != nil }
+
     func foundCluster(id: String) throws {
         try call { ClusterFounding($0, prefix: settings.address.prefix).found(clusterID: id, completion: $1) }
     }

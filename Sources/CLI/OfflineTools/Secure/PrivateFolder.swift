@@ -65,4 +65,4 @@ struct PrivateFolder {
 }
 
 /// Reads a password as a broker does: it is the first line of its file.
-func readPassword(_ path: String) throws -> String { String(try readText(path).prefix { !$0.isNewline }) }
+package func readPassword(_ path: String) throws -> String { String(try readText(path).prefix { !$0.isNewline }) }

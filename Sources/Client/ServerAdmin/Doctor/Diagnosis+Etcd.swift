@@ -6,7 +6,7 @@ import MartletRestartSafety
 /// Checks of what the brokers of a cluster say about etcd.
 extension Diagnosis {
     private static let freeingSpace = """
-        martlet etcd defragment FOLDER (with an etcd of your own: etcdctl defrag --cluster, then etcdctl alarm disarm); \
+        martlet etcd defragment DIRECTORY (with an etcd of your own: etcdctl defrag --cluster, then etcdctl alarm disarm); \
         if that frees too little, raise etcd's quota-backend-bytes and restart its members one by one
         """
     private static let startingEtcd = "sudo systemctl start martlet-etcd (or etcd, if you have set it up yourself)"
@@ -84,7 +84,7 @@ extension Diagnosis {
                 .error, "etcd.unavailable", "etcd does not respond to \(brokers)\(cause)", why: standstill,
                 fix: """
                     stop no broker; start more than half of etcd's members: \(Self.startingEtcd); if their data is lost: \
-                    martlet etcd reset FOLDER (or start an empty etcd), then martlet cluster recover
+                    martlet etcd reset DIRECTORY (or start an empty etcd), then martlet cluster recover
                     """)
         case .loginsDisabled:
             find(
@@ -92,8 +92,8 @@ extension Diagnosis {
                 "etcd runs, but has lost the login of \(brokers): authentication is not enabled",
                 why: "etcd was probably emptied, so only the brokers have the metadata now. \(standstill)",
                 fix: """
-                    stop no broker; create the user of martlet.metadata.store.user and its role again, run etcdctl auth \
-                    enable, and then martlet cluster recover
+                    stop no broker; turn etcd's logins on, and create the brokers' user again (repeating martlet cluster init \
+                    with --etcd-user root does that); then martlet cluster recover
                     """)
         case .loginRefused:
             find(

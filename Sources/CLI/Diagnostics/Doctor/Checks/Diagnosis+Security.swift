@@ -25,9 +25,11 @@ extension Diagnosis {
         }
         if let member = facts.openEtcd {
             find(
-                .warning, "etcd.open", "etcd at \(member) responds without a login",
+                .warning, "etcd.open", "etcd at \(member) responds without a certificate or a login",
                 why: "Whoever can connect to it can read and change all topics, users and ACLs.",
-                fix: "martlet secure --etcd etcds://\(member)/NAME prints the commands that turn logins on")
+                fix:
+                    "let etcd ask for client certificates, as that of 'martlet cluster init' does, or turn its logins on"
+            )
         }
         // An etcd without logins refuses a broker that has one.
         if let problem = facts.etcdProblem, facts.openEtcd == nil {

@@ -1,8 +1,6 @@
 import MartletBrokerCore
 import MartletConfiguration
 import MartletEtcdGateway
-import MartletEtcdStore
-import MartletFiles
 import MartletHTTPClient
 import MartletOfflineTools
 import MartletRuntime
@@ -22,22 +20,8 @@ extension SecurityFacts {
                 facts.problems.append(error)
             }
         }
-        guard let store = configuration.metadataStore, let address = try? EtcdAddress(store.address) else {
-            return facts
-        }
-        let files = TLSFiles(authorities: store.authoritiesFile, certificate: store.certificateFile, key: store.keyFile)
-        facts.add(TLSUse(etcd: store))
-        facts.etcdProblem = problem(reading: store)
-        facts.openEtcd = address.endpoints.first { respondsWithoutLogin($0, of: address, files) }
+        if let store = configuration.metadataStore { facts.addEtcd(store) }
         return facts
-    }
-
-    private static func respondsWithoutLogin(_ member: HostPort, of address: EtcdAddress, _ files: TLSFiles) -> Bool {
-        var settings = EtcdGateway.Settings(address: address)
-        settings.address.endpoints = [member]
-        settings.tls = files
-        let refusal = problem(reading: settings.address) { EtcdGateway(try HTTPClient(on: $0), settings: settings) }
-        return refusal == nil
     }
 
     private mutating func add(_ use: TLSUse) {
@@ -46,35 +30,23 @@ extension SecurityFacts {
         if let problem = use.problem { problems.append(problem) }
     }
 
-    private static func problem(reading store: BrokerConfiguration.MetadataStore) -> String? {
-        do throws(StartupError) {
-            let settings = try ClusterSettings(store, makeClient: nil, fileSystem: RealFileSystem())
-            return problem(reading: settings.address, makeClient: settings.makeClient)
-        } catch {
-            return "\(error)"
-        }
-    }
+    private mutating func addEtcd(_ store: BrokerConfiguration.MetadataStore) {
+        guard let address = try? EtcdAddress(store.address) else { return }
+        add(TLSUse(etcd: store))
+        var settings = EtcdGateway.Settings(address: address)
+        settings.tls = TLSFiles(authorities: store.authoritiesFile)
+        let stranger = EtcdAdmin(settings)
+        openEtcd = address.endpoints.first { stranger.only($0).isAccessible }
 
-    /// Reads a key of the cluster, with one attempt for each endpoint. Returns the last error, or nil after a success.
-    private static func problem(reading address: EtcdAddress, makeClient: (EventLoop) throws -> any EtcdClient)
-        -> String?
-    {
-        let request = EtcdTransaction([.read(.under(address.prefix), limit: 1, namesOnly: true)])
-        var problem: String? = "there is no HTTP client for etcd (Debian package libcurl4)"
-        try? EventLoop.run(name: "etcd") { eventLoop in
-            guard let etcd = try? makeClient(eventLoop) else { return eventLoop.stop() }
-            func attempt(remaining: Int) {
-                etcd.run(request) { result in
-                    switch result {
-                    case .failure where remaining > 1: return attempt(remaining: remaining - 1)
-                    case .failure(let error): problem = "\(error)"
-                    case .success: problem = nil
-                    }
-                    eventLoop.stop()
-                }
+        settings.tls.certificate = store.certificateFile
+        settings.tls.key = store.keyFile
+        do {
+            if let user = store.user, let file = store.passwordFile {
+                settings.user = EtcdUser(name: user, password: try readPassword(file))
             }
-            attempt(remaining: address.endpoints.count)
+            try EtcdAdmin(settings).checkAccess()
+        } catch {
+            etcdProblem = "\(error)"
         }
-        return problem
     }
 }

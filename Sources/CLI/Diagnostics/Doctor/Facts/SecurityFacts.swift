@@ -11,7 +11,7 @@ package struct SecurityFacts {
     /// The certificates that the broker presents.
     var certificates: [Certificate] = []
     var authorities: [Certificate] = []
-    /// A member of etcd that responds without a login.
+    /// A member of etcd that responds without a certificate or a login.
     var openEtcd: HostPort?
     /// Why etcd serves no read with the broker's settings.
     var etcdProblem: String?
