@@ -14,7 +14,8 @@ from testkit.selection import need
 from testkit.systemd_machines import HOSTS, Workstation
 from testkit.waiting import wait_until
 
-pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
+# With the method "signal", a timeout still removes the containers.
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly, pytest.mark.timeout(1800, method="signal")]
 
 M1, M2, M3, M4, M5 = HOSTS
 FIRST_HOSTS = [M1, M2, M3]

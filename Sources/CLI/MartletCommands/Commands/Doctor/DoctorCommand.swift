@@ -35,7 +35,7 @@ struct DoctorCommand: ParsableCommand {
     var commandConfig: String?
     @Option(valueName: "NAME", help: "A cluster of 'martlet profile list' to check.")
     var profile: String?
-    @Option(valueName: "SECONDS", help: "How long to wait for each broker.")
+    @Option(unit: .seconds, help: "How long to wait for each broker.")
     var timeout = 10
     @Flag(help: "End with status 1 for warnings, too.")
     var strict = false

@@ -33,7 +33,7 @@ struct MirrorPromoteCommand: ParsableCommand {
     var topics: [String]
     @Flag(help: "Do not wait for the source. Open transactions are aborted, and the command says what is missing.")
     var now = false
-    @Option(valueName: "SECONDS", help: "For how long the source must have taken no record.")
+    @Option(unit: .seconds, help: "For how long the source must have taken no record.")
     var quiet: UInt16 = 3
     @Option(valueName: "NAME", help: "Promote although this group cannot get its offsets; can be repeated.")
     var skipGroup: [String] = []

@@ -38,7 +38,7 @@ struct RemoteRestoreCommand: ParsableCommand {
                     "martlet remote restore s3://backups/production --config server.properties --brokers 1,2,3 --at 2h"),
                 Example("get a deleted topic back", "martlet remote restore --topic orders"),
             ], variants: ["--topic": RemoteRestoreTopicCommand.self],
-            seeAlso: ["martlet remote points", "martlet remote status", "martlet remote remove"])
+            seeAlso: ["martlet remote points", "martlet remote status", "martlet remote delete"])
     }
 
     @Option(valueName: "NODES", help: "The node.id of each new broker, if the settings name an etcd.")
@@ -107,7 +107,7 @@ struct RemoteRestoreCommand: ParsableCommand {
         do {
             try waitForOutcome { newBroker.store(restored: image, on: $0, completion: $1) }
         } catch  where !noPin {
-            let cleanUp = "martlet remote remove \(options.url) --store \(newStore) --force"
+            let cleanUp = "martlet remote delete \(options.url) --store \(newStore) --force"
             throw RemoteError.other("\(error). Nothing was restored; delete the unused store with '\(cleanUp)'")
         }
         let text = conclusion(
