@@ -137,7 +137,8 @@ def test_schemas(make_broker, tmp_path):
     def declare_money(fields):
         (tmp_path / "money.proto").write_text(f'syntax = "proto3"; package shop; message Money {{ {fields} }}')
 
-    broker = make_broker(settings=registries.SETTINGS).start()
+    [port] = reserve_ports(1)
+    broker = make_broker(settings={"martlet.registry.listeners": f"127.0.0.1:{port}"}).start()
     [(_, text)] = code_blocks("docs/operate/APPLY.md", "## Schemas")
     assert "line 2" in apply_file(text, status=2).stderr
     (tmp_path / "order.proto").write_text(registries.PROTO_FILES["order.proto"])

@@ -40,6 +40,8 @@ def walk(*path):
 def helps():
     found = dict(walk())
     assert {"server", "topic create"} < found.keys()
+    # An option selects this form of the command, which has a help of its own.
+    found["remote restore --topic t"] = martlet("remote", "restore", "--topic", "t", "--help", status=0).stdout
     return found
 
 

@@ -103,10 +103,13 @@ struct GeneratedTests {
             The command succeeded.
             .TP
             .B 1
-            The command failed. The reason is on standard error.
+            The command failed, or a check found a problem.
             .TP
             .B 2
             The command line or the configuration is wrong.
+            .TP
+            .B 3
+            An outcome that the description of the command names.
             .TP
             .B 130
             The command was interrupted.
