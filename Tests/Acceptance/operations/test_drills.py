@@ -303,6 +303,7 @@ def test_mistakes_and_interruptions_of_the_set_up(workstation):
 
     for host in FIRST_HOSTS:
         install_with_kills(host)
+    # See findings/etcd-offers-http2-on-its-peer-port-in-vain.sh.
     for port in (9094, 9095):
         curl = f"ssh root@{M2} curl --http1.1 --fail --cacert {M2}/etcd-authority.pem https://{M1}:{port}/version"
         assert "etcdserver" in run(f"{curl} --cert {M2}/etcd-member.pem")
