@@ -84,6 +84,10 @@ public final class EtcdMetadataLog: MetadataLog {
         space.start()
     }
 
+    /// Calls `completion` when everything is delivered that etcd holds now. It is not called if etcd has lost entries
+    /// that were delivered, or if the log stops or closes.
+    public func catchUp(completion: @escaping () -> Void) { reader.catchUp(completion: completion) }
+
     public func propose(
         _ records: [MetadataRecord], behind predecessor: ProposalID, now: WallTime,
         completion: @escaping (ProposalOutcome) -> Void

@@ -65,6 +65,10 @@ extension ClusterState {
                 "etcd cannot be used: \(working) of its \(counted(members.voterCount, "member")) serve requests"
             return [Obstacle(code: "etcd.unavailable", reason: reason, count: members.majority - working)]
         }
+        guard !isMetadataInDoubt else {
+            let reason = "etcd has not confirmed the metadata, and may have lost it"
+            return [Obstacle(code: "etcd.unknown", reason: reason, remaining: 1)]
+        }
         return brokers.compactMap { broker in
             guard let problem = broker.etcdProblem else { return nil }
             return Obstacle(code: "broker.etcd", reason: "broker \(broker.id) says: \(problem)", remaining: 1)

@@ -65,6 +65,8 @@ package struct ClusterState: Sendable {
     package var partitions: [Partition]
     /// nil without etcd; empty if its members are unknown.
     package var etcdMembers: [EtcdMemberStatus]?
+    /// Whether etcd works, but has not confirmed the metadata of this state.
+    package var isMetadataInDoubt = false
 
     package init(brokers: [Broker], partitions: [Partition], etcdMembers: [EtcdMemberStatus]?) {
         self.brokers = brokers

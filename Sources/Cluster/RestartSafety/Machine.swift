@@ -38,7 +38,9 @@ extension ClusterState {
 
     /// Whether the metadata is as new as that of a broker that uses etcd.
     private var followsEtcd: Bool {
-        guard etcdMembers?.hasMajority != false, !brokers.contains(where: \.hasNewerMetadata) else { return false }
+        guard etcdMembers?.hasMajority != false, !isMetadataInDoubt, !brokers.contains(where: \.hasNewerMetadata) else {
+            return false
+        }
         return brokers.contains { $0.status == .running && $0.etcdProblem == nil }
     }
 

@@ -152,7 +152,7 @@ def test_silent_and_dead_brokers_count_also_for_hidden_topics(tmp_path):
         first, _, third = cluster.brokers
         for topic in ("orders", "secret"):
             cluster.call("topic", "create", topic, "--partitions", "1")
-        call(first, "acl", "deny", "ANONYMOUS", "describe", "--topic", "secret")
+        call(first, "acl", "deny", "ANONYMOUS", "describe", "secret")
         cluster.heal()
         third.process.send_signal(signal.SIGSTOP)
         assert "partitions.minimum" in obstacles(first, "2")

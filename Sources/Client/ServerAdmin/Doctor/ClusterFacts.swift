@@ -133,8 +133,6 @@ package struct ClusterFacts: Sendable {
     /// A broker that was fenced a moment ago is still listed for clients.
     var runningNodes: [Node] { nodes.filter { node in !fenced.contains { $0.id == node.id } } }
 
-    func hasRespondedToCheck(_ id: Int32) -> Bool { check?.brokers.contains { $0.brokerId == id } ?? false }
-
     func isDemotedAutomatically(_ id: Int32) -> Bool { demoted.contains { $0.id == id && $0.demotion.isAutomatic } }
 }
 

@@ -110,7 +110,7 @@ extension Diagnosis {
                 .error, "broker.refused", "TLS or the login fails with \(name) at \(node.endpoint)",
                 why: "Clients cannot use its partitions: \(failure).",
                 fix: "compare its certificate and its security settings with those of the other brokers")
-        } else if node.failure != nil, cluster.lacksEtcd, !cluster.hasRespondedToCheck(node.id) {
+        } else if cluster.isStranded(node) {
             find(
                 .error, "broker.stranded",
                 "\(name) at \(node.endpoint) is down or waits for etcd, so writes with acks=all to its partitions have stopped",

@@ -146,8 +146,14 @@ extension ClusterFacts.Node {
 extension ClusterFacts {
     fileprivate var etcdMembers: [EtcdMemberStatus] { check?.etcdMembers ?? [] }
 
+    /// Whether a broker responds neither to this client nor to the others, during an outage of etcd.
+    func isStranded(_ node: Node) -> Bool {
+        let respondsToOthers = check?.brokers.contains { $0.brokerId == node.id } ?? false
+        return node.failure != nil && !respondsToOthers && lacksEtcd
+    }
+
     /// Whether etcd stores nothing, so that a dead broker is not fenced and a new one cannot start.
-    var lacksEtcd: Bool {
+    private var lacksEtcd: Bool {
         if !etcdMembers.isEmpty, !etcdMembers.contains(where: \.isWorking) { return true }
         return nodes.flatMap(\.etcdProblems).contains { $0 != .nearlyFull }
     }

@@ -9,7 +9,7 @@ extension Diagnosis {
         for demoted in cluster.demoted { examine(demoted, in: cluster) }
         let others = cluster.runningNodes.filter { node in !cluster.demoted.contains { $0.id == node.id } }
         let accused = others.filter { !cluster.testimonies(against: $0.id).isEmpty }
-        for node in accused { examineAccused(node.id, in: cluster) }
+        for node in accused where !cluster.isStranded(node) { examineAccused(node.id, in: cluster) }
         examineSlowDisks(of: others.filter { !cluster.isSick($0.id) }, in: cluster)
     }
 

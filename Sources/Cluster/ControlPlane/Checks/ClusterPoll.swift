@@ -68,9 +68,11 @@ struct ClusterPoll: Sendable {
                 partitions.append(partition)
             }
         }
-        return ClusterState(
+        var state = ClusterState(
             brokers: image.brokers.values.sorted { $0.id < $1.id }.map(describe), partitions: partitions,
             etcdMembers: image.isShared ? survey.etcdMembers : nil)
+        state.isMetadataInDoubt = survey.isMetadataInDoubt
+        return state
     }
 
     private func describe(_ registered: BrokerImage) -> ClusterState.Broker {

@@ -6,11 +6,12 @@ import MartletEtcdStore
 import MartletKafkaProtocol
 import MartletLogging
 import MartletMetadata
+import MartletRestartSafety
 import MartletRuntime
 
 /// The parts that make a broker a member of a cluster.
 final class ClusterMember {
-    /// How long a stop waits for each of its steps. Others notice the end of this broker anyway.
+    /// How long a stop waits for each of its steps, and a survey for the log. Others notice the end of this broker anyway.
     private static let stepTimeout = Interval.seconds(3)
 
     private let context: BrokerContext
@@ -107,13 +108,26 @@ final class ClusterMember {
         }
     }
 
+    /// Polls the members of etcd, and then reads the metadata log to its end. Without that read:
+    ///
+    /// 1. etcd is emptied and started again. All its members work.
+    /// 2. The brokers report the loss only after several looks at the log.
+    /// 3. Meanwhile a check says yes, and the broker that is stopped cannot start again.
     func survey(completion: @escaping (MembershipSurvey) -> Void) {
         guard let etcdMonitor else { return completion(MembershipSurvey()) }
         etcdMonitor.poll { [self] members in
             var survey = MembershipSurvey()
             survey.etcdMembers = members
             survey.refusingBrokers = neighbours.refusingBrokers
-            completion(survey)
+            guard members.hasMajority, store.metadataLog.problem == nil else { return completion(survey) }
+            survey.isMetadataInDoubt = true
+            let catchUp = { [store] (done: @escaping () -> Void) in
+                store.metadataLog.catchUp {
+                    survey.isMetadataInDoubt = false
+                    done()
+                }
+            }
+            briefly(catchUp) { completion(survey) }
         }
     }
 

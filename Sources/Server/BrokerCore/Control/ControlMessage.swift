@@ -54,6 +54,8 @@ package enum ControlMessage: Sendable {
 package struct MembershipSurvey: Sendable {
     /// Empty if etcd has never listed them, or the broker is alone.
     package var etcdMembers: [CheckClusterResponse.EtcdMemberStatus] = []
+    /// Whether etcd works, but this broker could not catch up with the metadata log there.
+    package var isMetadataInDoubt = false
     /// The brokers whose machines refuse connections to their ports.
     package var refusingBrokers: Set<NodeID> = []
 
