@@ -25,7 +25,8 @@ def fill(broker, topic, megabytes):
     """Returns the number of records."""
     count = megabytes * 1_000_000 // RECORD_BYTES
     create_topics(broker, topic, partitions=PARTITIONS)
-    call(broker, "bench", "produce", "--topic", topic, "--size", str(RECORD_BYTES), "--records", str(count))
+    load = ["--size", str(RECORD_BYTES), "--records", str(count), "--warm-up", "0"]
+    call(broker, "bench", "produce", "--topic", topic, *load)
     return count
 
 

@@ -256,6 +256,7 @@ def test_a_group_that_cannot_get_its_offsets_stops_the_promotion(source, target,
     mirrors.commit(source, "g", "t", 2)
     clients.create_topic(target, "other")
     write(target, "other", "x")
+    mirrors.commit(target, "g", "other", 0)
     member = transactions.consumer(target, "g")
     member.subscribe(["other"])
     assert member.poll(60).offset() == 0

@@ -87,6 +87,7 @@ def test_records_settings_and_positions_come_back(broker):
     assert committed(broker, "billing", "copy") == [70]
 
 
+@pytest.mark.nightly
 def test_a_topic_that_was_created_again_is_not_overwritten(broker, backup):
     point = lose_two_partitions(broker)
     produce(broker, "orders", ["new"])
@@ -152,11 +153,12 @@ def test_a_deleted_queue_gets_its_unfinished_jobs_and_dead_letters_back(broker):
     assert call(broker, "config", "get", "--group", "workers") == settings
     worker = queues.consumer(broker.address)
     assert queues.work(worker, 3) == [(5, 1), (6, 1), (7, 1)]
-    call(broker, "group", "redrive", "workers", "--yes")
+    call(broker, "group", "redrive", "workers", "--execute")
     assert queues.work(worker, 1) == [(2, 1)]
     worker.close()
 
 
+@pytest.mark.nightly
 def test_what_cannot_be_restored_is_said_beforehand(broker, backup):
     create_topic(broker, "scratch", **{"martlet.remote.backup.enable": "false"})
     create_topic(broker, "orders", 2)
@@ -207,6 +209,7 @@ def test_a_restore_can_be_declined_or_cancelled(broker, backup):
         call(broker, "topic", "delete", "orders")
         terminal.read_until("has been deleted")
         assert terminal.process.wait(30) == 1
+    backup.overwrite(b"<broken>", b"<intact>")
     with stalled_restore(broker, backup) as terminal:
         call(broker, "remote", "skip-damage", "--yes")
         terminal.read_until("restored orders")

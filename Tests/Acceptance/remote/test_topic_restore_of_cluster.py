@@ -6,7 +6,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from confluent_kafka import TopicPartition
+from confluent_kafka import KafkaException, TopicPartition
 
 from testkit import backups
 from testkit.backups import Backup, committed, numbers, produce, read
@@ -164,3 +164,34 @@ def test_running_groups_get_every_unread_record_although_everything_is_killed(cl
     audit = "".join(path.read_text() for path in tmp_path.glob("audit-*")).splitlines()
     (line,) = [line for line in audit if "restore topic orders" in line]
     assert "User:admin" in line
+
+
+def test_a_leader_serves_all_records_alone_and_may_be_killed_before_its_followers_have_them(cluster):
+    cluster.call("topic", "create", "orders")
+    written = [*numbers(1, RECORDS), "<intact>"]
+    produce(cluster, "orders", written)
+    cluster.call("remote", "checkpoint")
+    cluster.call("topic", "delete", "orders")
+    cluster.backup.overwrite(b"<intact>", b"<broken>")
+    with cluster.restoring() as terminal:
+        terminal.read_until("orders-0 cannot recover")
+        leader = cluster.metadata().topics["orders"].partitions[0].leader
+        followers = [cluster.kill(node) for node in (1, 2, 3) if node != leader]
+        cluster.backup.overwrite(b"<broken>", b"<intact>")
+        terminal.read_until("restored orders", within=120)
+    assert backups.values(cluster, "orders") == written
+    # The closing marker is not replicated yet. The leader names no end, rather than one that is too low (KIP-207).
+    with (
+        contextlib.closing(backups.consumer(cluster)) as client,
+        pytest.raises(KafkaException, match="OFFSET_NOT_AVAIL"),
+    ):
+        client.get_watermark_offsets(TopicPartition("orders", 0), 60)
+
+    cluster.brokers[leader - 1].kill()
+    for follower in followers:
+        follower.start()
+    wait_until(lambda: leader not in cluster.metadata().brokers)
+    assert cluster.metadata().topics["orders"].partitions[0].leader == -1
+    cluster.brokers[leader - 1].start()
+    produce(cluster, "orders", ["later"])
+    assert backups.values(cluster, "orders") == [*written, "later"]

@@ -42,7 +42,8 @@ extension QueueModelRun {
                     report: { event in
                         if case .waiting(let reasons) = event { obstacles.change { $0 = reasons } }
                     }, fail: { done(.failure(ClientError(.refused, "\($0)"))) })
-                Promotion(of: name, topics: [], quietMs: 1_000, session) { _, _ in done(.success(())) }.awaitEnd()
+                Promotion(of: name, topics: [], quietMs: 1_000, skippedGroups: [], session) { _, _ in done(.success(()))
+                }.awaitEnd()
             }
         } catch let failure as ModelFailure {
             throw ModelFailure("promotion: \(failure); it waits for \(obstacles.change { $0 })")
