@@ -165,7 +165,7 @@ private struct DeadLetterAttempt {
         let lacksOriginals = originals.isEmpty && letters.firstOffset < partition.hosted.log.logStartOffset
         // `Log.isCompacted` also holds for a log whose gaps have other causes.
         let log = partition.hosted.log
-        let isCompacted = log.configuration.cleanupPolicy.contains(.compact) || letters.firstOffset < log.compactedEnd
+        let isCompacted = log.configuration.cleanupPolicy.contains(.compact) || letters.firstOffset < log.cleanedOffset
         let timestamp = environment.loop.wallTime.timestamp
         environment.loop.run(
             on: environment.writer.pool,
