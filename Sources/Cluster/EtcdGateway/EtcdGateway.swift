@@ -183,6 +183,10 @@ public final class EtcdGateway: EtcdClient {
         let origin = request.clientURL ?? endpointURLs[endpoint]
         var sent = HTTPClientRequest(url: origin + request.path, body: request.body, timeout: timeout)
         sent.tls = settings.tls
+        if request.needsNewConnection {
+            sent.isRepeatable = false
+            sent.headers.append(("Connection", "close"))
+        }
         if let connectTimeout = settings.connectTimeout { sent.connectTimeout = connectTimeout }
         // etcd 3.4 does not know the word "Bearer".
         if let token { sent.headers.append(("Authorization", token)) }

@@ -9,6 +9,7 @@ struct GatewayRequest {
     var body: [UInt8]
     /// The member that is asked; nil for the current endpoint.
     var clientURL: String?
+    var needsNewConnection = false
 
     init(path: String, body: JSON, clientURL: String?) {
         self.path = path
@@ -50,8 +51,11 @@ struct GatewayRequest {
         GatewayRequest("/v3/lease/grant", #"{"TTL":"\#(seconds)"}"#)
     }
 
+    /// A named member is asked on a new connection. An open one still works when its key is broken or its certificate has expired.
     static func status(at clientURL: String?) -> GatewayRequest {
-        GatewayRequest(path: "/v3/maintenance/status", body: .object([]), clientURL: clientURL)
+        var request = GatewayRequest(path: "/v3/maintenance/status", body: .object([]), clientURL: clientURL)
+        request.needsNewConnection = clientURL != nil
+        return request
     }
 
     static let members = GatewayRequest("/v3/cluster/member/list", "{}")

@@ -153,6 +153,13 @@ def renewed_certificates(production):
     assert production.process_ids() == processes
 
 
+def broken_key_of_etcd(production):
+    production.run(f"ssh root@{M2} truncate --size 100 /etc/martlet-etcd/etcd-member.pem")
+    assert "etcd would lose its majority" in production.refusal(f"martlet cluster can-stop {M1}")
+    assert "of etcd does not work" in production.refusal("martlet doctor")
+    production.run(f"{install(M2)}; martlet cluster can-stop {M1} --wait")
+
+
 def lost_disk(production):
     production.run(f"ssh root@{M2} 'mkdir /lost; mv /var/lib/martlet/* /var/lib/martlet-etcd/* /lost'")
     production.follow("RECOVERY", "A disk is lost")
@@ -237,6 +244,7 @@ def lost_machine(production):
 DRILLS = [
     rolling_restart,
     renewed_certificates,
+    broken_key_of_etcd,
     lost_disk,
     etcd_without_a_majority,
     full_etcd,
@@ -276,6 +284,22 @@ def test_two_new_machines_found_no_second_cluster(production):
     assert "martlet cluster recover" in production.refusal(FINISH)
     print(production.run(f"martlet cluster recover --from 1; {FINISH}"))
     production.count("the loss of two machines")
+
+
+def test_two_replaced_machines_return_with_a_majority_of_the_former_etcd(production):
+    for old, new in ((M2, M4), (M1, M5)):
+        production.machines[old].kill()
+        production.machines[new].create()
+        production.run(f"martlet machine replace production {old} {new}")
+    production.run("; ".join(["martlet etcd reset production", *map(install, [M3, M4, M5])]))
+    production.run(f"martlet cluster recover --from 3; {FINISH}")
+    for old in (M2, M1):
+        production.machines[old].boot()
+    for old in (M2, M1):
+        machine = production.machines[old]
+        wait_until(lambda machine=machine: machine.output("systemctl", "is-active", "martlet") == "failed")
+    production.run(f"martlet cluster can-stop {M3} --wait; ssh root@{M3} systemctl restart martlet-etcd martlet")
+    production.count("the return of two machines")
 
 
 def test_mistakes_and_interruptions_of_the_set_up(workstation):
@@ -318,8 +342,24 @@ def test_mistakes_and_interruptions_of_the_set_up(workstation):
     assert "is older" in refusal(install(M3).replace("production", "first-copy"))
     run(INIT.replace("production", "second"))
     assert "from another directory" in refusal(install(M3).replace("production", "second"))
+    run(f"echo num.io.threads=many >> production/{M1}/server.properties")
+    assert "num.io.threads" in refusal(install(M1))
+    run(f"{INIT} --set num.io.threads=8")
+    for _ in range(2):
+        assert "systemctl restart" in run(install(M1))
+    assert "systemctl restart" not in run(f"ssh root@{M1} systemctl restart martlet; {install(M1)}")
     run(f"ssh root@{M1} 'echo log.retention.ms=-1 >> /etc/martlet/server.properties'")
     assert "was edited on this machine" in refusal(install(M1))
     workstation.machines[M4].create()
     assert "still runs" in refusal(f"martlet machine replace production {M2} {M4}; {install(M4)}")
+    stop = "systemctl stop martlet martlet-etcd"
+    run(f"martlet cluster can-stop {M2} --wait; ssh root@{M2} {stop}; {install(M4)}; {FINISH}")
+
+    # The replaced machine comes back: first by mistake, and then on purpose.
+    refusal(f"ssh root@{M2} systemctl start martlet")
+    assert run(f"ssh root@{M2} systemctl show --property=ExecMainStatus --value martlet") == "3\n"
+    run(f"ssh root@{M4} {stop}; ssh root@{M2} 'rm -r /var/lib/martlet; mv /var/lib/martlet-etcd /kept'")
+    assert "is outdated" in refusal(f"ssh root@{M2} martlet machine install {M2}")
+    run(f"ssh root@{M2} mv /kept /var/lib/martlet-etcd")
+    run(f"martlet machine replace production {M4} {M2}; {install(M2)}; {FINISH}")
     assert run("martlet consume kept --from beginning --until-end 2>/dev/null") == "one\n"

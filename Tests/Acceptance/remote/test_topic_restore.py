@@ -72,14 +72,14 @@ def test_records_settings_and_positions_come_back(broker):
     assert (plan["point"], plan["consumerGroups"], plan["warnings"]) == (point, ["billing"], [])
     assert plan["settings"] == [{"name": "max.message.bytes", "value": "54321"}]
     assert "orders" not in call(broker, "topic", "list")
-    topic_id = restore(broker)["topicId"]
+    restore(broker)
     assert [read(broker, "orders", partition) for partition in range(3)] == before
     assert "54321" in call(broker, "config", "get", "--topic", "orders")
     assert committed(broker, "billing", "orders") + committed(broker, "billing", "other") == [40, 2]
 
     produce(broker, "orders", ["later"])
     backups.commit(broker, "billing", "orders", 70)
-    assert restore(broker)["topicId"] == topic_id
+    assert "nothing was restored now" in refusal(broker)
     assert committed(broker, "billing", "orders") == [70]
     checkpoint(broker)
     restore(broker, "--as", "copy")
@@ -100,6 +100,20 @@ def test_a_topic_that_was_created_again_is_not_overwritten(broker, backup):
     call(broker, "topic", "delete", "orders")
     assert f"add --point {point}" in call(broker, *RESTORE, "--dry-run")
     assert "no complete restore point" in refusal(broker, "--at", "1h")
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_consumers_that_remember_offsets_have_to_stop_first(broker, protocol):
+    create_topic(broker, "orders")
+    produce(broker, "orders", numbers(0, 10))
+    backups.commit(broker, "billing", "orders", 4)
+    with contextlib.closing(backups.consumer(broker, "billing", **{"group.protocol": protocol})) as member:
+        member.subscribe(["orders"])
+        assert member.poll(60).offset() == 4
+        back_up_and_delete(broker)
+        assert "consumers of billing are still subscribed" in refusal(broker)
+    restore(broker)
+    assert committed(broker, "billing", "orders") == [4]
 
 
 def test_an_open_transaction_is_aborted_in_the_copy_alone(broker):

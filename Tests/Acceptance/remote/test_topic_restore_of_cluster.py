@@ -85,16 +85,23 @@ def cluster(request, tmp_path):
 
 
 @contextlib.contextmanager
-def running_member(cluster, protocol):
-    """Yields the places of the records that it gets. Without an offset it would skip to the end."""
+def running_member(cluster, protocol, has_begun):
+    """Yields the places of the records that it gets. Without an offset it would skip to the end.
+
+    It subscribes to `orders` too when the event `has_begun` is set.
+    """
     settings = {"group.protocol": protocol, "auto.offset.reset": "latest", "topic.metadata.refresh.interval.ms": 300}
     member = backups.consumer(cluster, protocol, **settings)
-    member.subscribe(["orders", "other"])
+    member.subscribe(["other"])
     places = set()
     is_ending = threading.Event()
 
     def consume():
+        reads_orders = False
         while not is_ending.is_set():
+            if has_begun.is_set() and not reads_orders:
+                member.subscribe(["orders", "other"])
+                reads_orders = True
             records = member.consume(1_000, 0.2)
             places.update((each.topic(), each.partition(), each.offset()) for each in records if not each.error())
         member.close()
@@ -127,7 +134,11 @@ def test_running_groups_get_every_unread_record_although_everything_is_killed(cl
     denied = cluster.brokers[0].run(*RESTORE, "--dry-run", client=cluster.login("stranger"))
     assert "CLUSTER_AUTHORIZATION_FAILED" in denied.stderr
 
-    with running_member(cluster, "classic") as classic, running_member(cluster, "consumer") as modern:
+    has_begun = threading.Event()
+    with (
+        running_member(cluster, "classic", has_begun) as classic,
+        running_member(cluster, "consumer", has_begun) as modern,
+    ):
         # One partition cannot be downloaded, and no coordinator can write.
         cluster.backup.overwrite(b"<intact 0>", b"<broken 0>")
         controller = cluster.metadata().controller_id
@@ -137,6 +148,7 @@ def test_running_groups_get_every_unread_record_although_everything_is_killed(cl
             terminal.read_until("waiting: ")
             terminal.read_until("the coordinator of group")
         assert not cluster.metadata().topics["orders"].partitions
+        has_begun.set()
         former_controller = cluster.kill(controller)
         absent.start()
         cluster.call("config", "unset", "--topic", "__consumer_offsets", "min.insync.replicas")
@@ -195,3 +207,21 @@ def test_a_leader_serves_all_records_alone_and_may_be_killed_before_its_follower
     cluster.brokers[leader - 1].start()
     produce(cluster, "orders", ["later"])
     assert backups.values(cluster, "orders") == [*written, "later"]
+
+
+def test_a_second_restore_of_a_point_has_a_higher_leader_epoch(cluster):
+    def epoch_of_next_record():
+        produce(cluster, "orders", ["later"])
+        with contextlib.closing(backups.consumer(cluster)) as client:
+            client.assign([TopicPartition("orders", 0, 1)])
+            return client.poll(60).leader_epoch()
+
+    cluster.call("topic", "create", "orders")
+    produce(cluster, "orders", ["first"])
+    point = json.loads(cluster.call("remote", "checkpoint", "--json"))["point"]
+    epochs = []
+    for _ in range(2):
+        cluster.call("topic", "delete", "orders")
+        cluster.call(*RESTORE, "--point", point)
+        epochs.append(epoch_of_next_record())
+    assert epochs[0] < epochs[1]

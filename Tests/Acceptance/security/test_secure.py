@@ -207,7 +207,7 @@ def test_a_new_cluster_gets_its_own_user_in_an_existing_etcd(tmp_path):
         assert "its administrator" in shell(f"martlet etcd reset {tmp_path}/shop").stderr
 
 
-def test_repeating_cluster_init_changes_no_key_or_setting(tmp_path):
+def test_repeating_cluster_init_changes_only_the_given_settings(tmp_path):
     init = f"martlet cluster init {tmp_path}/shop {HOSTS} --set log.retention.hours=24"
 
     def contents():
@@ -220,10 +220,12 @@ def test_repeating_cluster_init_changes_no_key_or_setting(tmp_path):
     output(init)
     before = contents()
     output(init)
-    assert "edit each machine's file" in shell(init.replace("=24", "=48")).stderr
+    assert "log.retention.hours" in shell(init.replace("=24", "=7d")).stderr
     assert "martlet machine replace" in shell(init.replace("192.0.2.3", "192.0.2.4")).stderr
     assert contents() == before
     assert "192.0.2.1:9092,192.0.2.2:9092,192.0.2.3:9092" in before[tmp_path / "shop/client.properties"]
+    output(init.replace("=24", "=48"))
+    assert contents() == {path: text.replace("hours=24", "hours=48") for path, text in before.items()}
 
 
 @pytest.mark.parametrize(

@@ -29,8 +29,13 @@ extension ClusterDirectory {
                     + "or from the backup with 'martlet remote restore'")
         }
         inventory.clusterID = clusterID
-        // This also takes back a reset that turned out not to be needed.
-        if inventory.existingEtcd == nil { inventory.etcdToken = try runningEtcdToken() }
+        let token = inventory.existingEtcd == nil ? try runningEtcdToken() : inventory.etcdToken
+        if token != inventory.etcdToken {
+            onWait(
+                "the former etcd works, so the reset is taken back. Copy and install again each folder that you have installed since"
+            )
+            inventory.etcdToken = token
+        }
         inventory.isEtcdNew = false
         try save()
     }
@@ -64,9 +69,9 @@ extension ClusterDirectory {
 
     /// The token of the etcd that has a majority.
     func runningEtcdToken() throws -> String {
-        let names = try etcdAccess.makeAdmin().membersOfMajority().map(\.name)
-        guard let name = names.first(where: { !$0.isEmpty }) else { throw SetupError("etcd names no member") }
-        return ClusterInventory.etcdToken(inMemberName: name)
+        let names = try etcdAccess.makeAdmin().membersOfMajority().compactMap { EtcdMemberName($0.name) }
+        guard let name = names.first else { throw SetupError("etcd has no member that Martlet has installed") }
+        return name.token
     }
 
     private func checkThatEtcdIsOwn() throws {

@@ -22,6 +22,7 @@ extension ClusterDirectory {
         if let index = hosts.firstIndex(of: old) {
             try MachineHost.check(new, besides: hosts.filter { $0 != old })
             inventory.machines[index].host = new
+            inventory.machines[index].generation += 1
             try write(settings(of: old), adaptedTo: inventory.machines[index])
             // Members that form an etcd must all have been given the same list of members.
             if inventory.isEtcdNew, etcdHosts.contains(new), (try? runningEtcdToken()) != inventory.etcdToken {

@@ -1,8 +1,7 @@
-import MartletConfiguration
 import MartletFiles
 import MartletPlainText
 
-/// `martlet cluster init`: makes a `ClusterDirectory`. Running it again changes no key, password or setting.
+/// `martlet cluster init`: makes a `ClusterDirectory`. Running it again changes only the settings that it is given.
 package struct ClusterInitialization {
     package static let consolePort: UInt16 = 9644
     private static let defaults = [
@@ -87,24 +86,21 @@ package struct ClusterInitialization {
 
     private func writeSettings(of machine: ClusterInventory.Machine, in directory: ClusterDirectory) throws {
         let folder = files.subfolder(machine.host)
-        guard !folder.has(SecurityFolder.serverSettings) else {
-            let written = try directory.settings(of: machine.host).values()
-            guard let changed = settings.first(where: { written[$0.key] != $0.value }) else { return }
-            throw SetupError(
-                "\(folder[SecurityFolder.serverSettings]) exists already, with another \(changed.key): edit each machine's file"
-            )
-        }
-        var text = try directory.security.brokerSettings(
-            nodeID: machine.nodeID, listeners: machine.listeners, data: "/var/lib/martlet",
-            keys: BrokerInstallation.settingsFolder)
-        text.set(Self.defaults)
-        text.set(directory.etcdAccess.settings(keys: BrokerInstallation.settingsFolder))
-        // A mistake shows here, and not on three machines.
-        var input = ConfigurationInput()
-        input.file = ConfigurationInput.File(path: SecurityFolder.serverSettings, text: text.text)
-        input.arguments = settings.map { .init(key: $0.key, value: $0.value) }
-        _ = try BrokerConfiguration(input)
+        let isNew = !folder.has(SecurityFolder.serverSettings)
+        var text = try isNew ? firstSettings(of: machine, in: directory) : directory.settings(of: machine.host)
         text.set(settings)
+        try text.checkForBroker(path: folder[SecurityFolder.serverSettings])
         try directory.write(text, of: machine.host)
+    }
+
+    private func firstSettings(of machine: ClusterInventory.Machine, in directory: ClusterDirectory) throws
+        -> SettingsText
+    {
+        let keys = BrokerInstallation.settingsFolder
+        var text = try directory.security.brokerSettings(
+            nodeID: machine.nodeID, listeners: machine.listeners, data: "/var/lib/martlet", keys: keys)
+        text.set(Self.defaults)
+        text.set(directory.etcdAccess.settings(keys: keys))
+        return text
     }
 }

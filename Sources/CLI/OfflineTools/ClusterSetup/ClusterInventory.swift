@@ -13,6 +13,8 @@ struct ClusterInventory: Equatable {
 
         let nodeID: Int
         var host: String
+        /// How often another host has taken over this node id.
+        var generation = 0
 
         var listeners: SecuredListeners { SecuredListeners(host: host) }
         var etcdEndpoint: HostPort { HostPort(host: host, port: Self.etcdClientPort) }
@@ -58,10 +60,9 @@ struct ClusterInventory: Equatable {
         return EtcdAccess(store: existingEtcd ?? "etcds://\(endpoints)/\(name)", user: etcdUser, files: files)
     }
 
-    /// etcd does not report its token, so the names of its members have it.
-    func etcdMemberName(of machine: Machine) -> String { "\(etcdToken)-\(machine.nodeID)" }
-
-    static func etcdToken(inMemberName name: String) -> String { String(name.prefix { $0 != "-" }) }
+    func etcdMemberName(of machine: Machine) -> EtcdMemberName {
+        EtcdMemberName(token: etcdToken, nodeID: machine.nodeID, generation: machine.generation)
+    }
 
     mutating func renewEtcdToken() {
         etcdToken = String(makeSecret().prefix(8))
@@ -87,7 +88,9 @@ extension ClusterInventory {
         self.etcdToken = etcdToken
         self.isEtcdNew = isEtcdNew
         machines = (1...Int(lastNodeID)).compactMap { nodeID in
-            values["machine.\(nodeID)"].map { Machine(nodeID: nodeID, host: $0) }
+            guard let host = values["machine.\(nodeID)"] else { return nil }
+            let generation = values["machine.\(nodeID).generation"].flatMap { UInt16($0) } ?? 0
+            return Machine(nodeID: nodeID, host: host, generation: Int(generation))
         }
         existingEtcd = values["etcd.existing"]
         etcdUser = values["etcd.user"]
@@ -103,7 +106,10 @@ extension ClusterInventory {
         file.set("revision", to: "\(revision)")
         file.set("own.host", to: ownHost)
         file.set("cluster.id", to: clusterID)
-        for machine in machines { file.set("machine.\(machine.nodeID)", to: machine.host) }
+        for machine in machines {
+            file.set("machine.\(machine.nodeID)", to: machine.host)
+            file.set("machine.\(machine.nodeID).generation", to: "\(machine.generation)")
+        }
         file.set("last.node.id", to: "\(lastNodeID)")
         file.set("etcd.existing", to: existingEtcd)
         file.set("etcd.user", to: etcdUser)

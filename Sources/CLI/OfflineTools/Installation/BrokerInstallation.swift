@@ -1,19 +1,21 @@
 import MartletFiles
 import MartletRuntime
-import MartletTextFormats
 
 /// The broker's part of a `MachineInstallation`.
 struct BrokerInstallation {
     static let settingsFolder = PrivateFolder(path: "/etc/martlet")
     /// The settings as they were last installed, by which later edits on the machine are noticed.
     private static let installedSettings = ".server.properties.installed"
+    /// systemd removes this folder when the broker stops.
+    private static let runtimeFolder = PrivateFolder(path: "/run/martlet")
+    private static let restartMarker = "restart-needed"
 
     /// Whether the broker runs with other settings than it gets.
     let needsRestart: Bool
     private let source: MachineFolder
     private let service: SystemService
     private let target: PrivateFolder
-    private let isRunning: Bool
+    private let isFirst: Bool
 
     /// Checks that nothing on the machine would be lost.
     ///
@@ -22,28 +24,39 @@ struct BrokerInstallation {
         self.source = source
         service = try SystemService("martlet")
         target = PrivateFolder(path: Self.settingsFolder.path, readers: service.group)
-        isRunning = try service.isRunning()
+        self.isFirst = isFirst
+        let isRunning = try service.isRunning()
         let current = try target.readIfPresent(SecurityFolder.serverSettings)
         let changesSettings = try current != source.files.read(SecurityFolder.serverSettings)
-        needsRestart = isRunning && changesSettings
+        let credentials = try source.files.readIfPresent(ClusterDirectory.bucketCredentials)
+        let installedCredentials = try target.readIfPresent(ClusterDirectory.bucketCredentials)
+        let changesCredentials = credentials != nil && credentials != installedCredentials
+        needsRestart =
+            isRunning && (changesSettings || changesCredentials || Self.runtimeFolder.has(Self.restartMarker))
+
+        let currentDirectories = try SettingsText(current ?? "").logDirectories()
         if isFirst {
             if isRunning { throw SetupError("a broker runs on this machine already, which is not one of this cluster") }
-            for directory in logDirectories { try checkData(in: directory) }
+            for directory in currentDirectories + source.logDirectories { try checkData(in: directory) }
             try service.checkPorts([source.machine.listeners.clients.port, source.machine.listeners.interBroker.port])
-        } else if changesSettings, current != nil, try current != target.readIfPresent(Self.installedSettings) {
-            throw SetupError(
-                "\(target[SecurityFolder.serverSettings]) was edited on this machine. Make the same changes in the cluster's "
-                    + "directory, and copy the folder again. If the files still differ then, delete the one on this machine"
-            )
+        } else if changesSettings, let current {
+            try checkThatSettingsAreUnedited(current)
+            for directory in source.logDirectories where !currentDirectories.contains(directory) {
+                try checkData(in: directory)
+            }
         }
     }
 
     var plan: String {
-        "broker \(source.machine.nodeID) gets its settings and certificates, and \(isRunning ? "keeps running" : "is started")"
+        "broker \(source.machine.nodeID) gets its settings and certificates, and is started unless it runs"
     }
 
-    private var logDirectories: [String] {
-        (source.settings["log.dirs"] ?? "").split(separator: ",").map { String($0).trimmed }
+    private func checkThatSettingsAreUnedited(_ current: String) throws {
+        guard try current != target.readIfPresent(Self.installedSettings) else { return }
+        throw SetupError(
+            "\(target[SecurityFolder.serverSettings]) was edited on this machine. Make the same changes in the cluster's "
+                + "directory, and copy the folder again. If the files still differ then, delete the one on this machine"
+        )
     }
 
     /// A volume of this very broker may have outlived its machine.
@@ -56,15 +69,18 @@ struct BrokerInstallation {
         guard isOfCluster, meta["node.id"] == "\(source.machine.nodeID)" else {
             throw SetupError(
                 "\(directory) has data that is not that of broker \(source.machine.nodeID) of \(source.inventory.name): "
-                    + "move it away, or choose another log.dirs in the folder's server.properties")
+                    + "move it away")
         }
     }
 
     func writeFiles() throws {
         let certificates = [SecurityFolder.authorityCertificate, SecurityFolder.brokerCertificate]
         let credentials = [ClusterDirectory.bucketCredentials].filter(source.files.has)
-        try target.copy(certificates + credentials + source.etcdAccess.fileNames, from: source.files)
-        for directory in logDirectories { try service.takeDirectory(directory) }
+        let keys = certificates + credentials + source.etcdAccess.fileNames
+        if isFirst { try keepCopies(of: keys + [SecurityFolder.serverSettings]) }
+        if needsRestart { try Self.runtimeFolder.write("", to: Self.restartMarker) }
+        try target.copy(keys, from: source.files)
+        for directory in source.logDirectories { try service.takeDirectory(directory) }
         try service.writeDropIn(dropIn)
         let settings = try source.files.read(SecurityFolder.serverSettings)
         try target.write(settings, to: SecurityFolder.serverSettings)
@@ -72,13 +88,18 @@ struct BrokerInstallation {
         try source.inventory.write(to: target)
     }
 
+    private func keepCopies(of names: [String]) throws {
+        let copies = Self.settingsFolder.subfolder("before-installation")
+        try copies.copy(names.filter { target.has($0) && !copies.has($0) }, from: target)
+    }
+
     func start() throws { try service.start() }
 
     /// A broker that ends because etcd has lost its metadata is started again and again, until that is recovered.
     private var dropIn: String {
-        let directories = logDirectories.map { "\"\($0)\"" }.joined(separator: " ")
+        let directories = source.logDirectories.map { "\"\($0)\"" }.joined(separator: " ")
         var lines = ["[Unit]", "RequiresMountsFor=\(directories)", "StartLimitIntervalSec=0"]
-        lines += ["[Service]", "ReadWritePaths=\(directories)"]
+        lines += ["[Service]", "RuntimeDirectory=martlet", "ReadWritePaths=\(directories)"]
         if let url = source.settings["martlet.remote.url"], url.hasPrefix("file://") {
             lines.append("ReadWritePaths=\"-\(url.dropFirst("file://".count))\"")
         }

@@ -19,15 +19,16 @@ struct EtcdMemberInstallation {
     private static let runtimeFolder = PrivateFolder(path: "/run/martlet-install")
     private static let firstStartSettings = "etcd-first-start.env"
     private static let settings = "etcd.env"
-    /// It has the token of the last etcd of which this machine had data.
-    private static let startedToken = "started-token"
+    /// It has the name of the last member of which this machine had data.
+    private static let startedMember = "started-member"
 
     private let source: MachineFolder
     private let service: SystemService
     private let target: PrivateFolder
     private let etcd: EtcdAdmin
     private let timeout: Interval
-    /// Whether the member was last started for the etcd that the folder names.
+    private let name: String
+    /// Whether the last member that had data on this machine is the one that the folder names.
     private let wasStarted: Bool
     private var action = Action.keep
 
@@ -41,7 +42,8 @@ struct EtcdMemberInstallation {
         service = try SystemService("martlet-etcd")
         target = PrivateFolder(path: "/etc/martlet-etcd", readers: service.group)
         etcd = try source.etcdAccess.makeAdmin()
-        wasStarted = try target.readIfPresent(Self.startedToken) == source.inventory.etcdToken
+        name = source.inventory.etcdMemberName(of: source.machine).description
+        wasStarted = try target.readIfPresent(Self.startedMember) == name
         try service.checkPorts([ClusterInventory.Machine.etcdClientPort, ClusterInventory.Machine.etcdPeerPort])
         action = try chooseAction()
     }
@@ -55,13 +57,10 @@ struct EtcdMemberInstallation {
     }
 
     private var inventory: ClusterInventory { source.inventory }
-    private var name: String { inventory.etcdMemberName(of: source.machine) }
     private var peerURL: String { source.machine.etcdPeerURL }
 
-    /// Each etcd has a directory of its own, so that a reset deletes nothing.
-    private var data: PrivateFolder {
-        PrivateFolder(path: "/var/lib/martlet-etcd/\(inventory.etcdToken)-\(source.machine.host)")
-    }
+    /// After a reset or a replacement the member has another directory, so nothing has to be deleted.
+    private var data: PrivateFolder { PrivateFolder(path: "/var/lib/martlet-etcd/\(name)") }
 
     private var hasData: Bool { data.has("member/wal") }
 
@@ -80,13 +79,19 @@ struct EtcdMemberInstallation {
             try etcd.checkThatNoBrokerUsesIt()
             return .form
         }
-        for predecessor in predecessors(among: members) where !predecessor.peerURLs.contains(peerURL) {
-            guard let url = predecessor.clientURLs.first, etcd.responds(atURL: url) else { continue }
+        for predecessor in predecessors(among: members) { try checkRemoval(of: predecessor) }
+        return .join
+    }
+
+    private func checkRemoval(of member: EtcdMember) throws {
+        if let running = EtcdMemberName(member.name), running.generation > source.machine.generation {
+            throw SetupError("\(source.files.path) is outdated: this machine has been replaced since it was written")
+        }
+        if !member.peerURLs.contains(peerURL), let url = member.clientURLs.first, etcd.responds(atURL: url) {
             throw SetupError(
-                "the machine that this one replaces still runs, at \(url). If this folder is the newest, "
+                "the machine that this one replaces still runs, at \(url): "
                     + "run 'systemctl disable --now martlet martlet-etcd' there")
         }
-        return .join
     }
 
     /// Returns another machine's member that has a majority, and the members that it knows. After a reset, some machines may still
@@ -95,7 +100,9 @@ struct EtcdMemberInstallation {
         for other in inventory.etcdMachines where other != source.machine {
             let peer = etcd.only(other.etcdEndpoint)
             guard let members = try? peer.membersOfMajority() else { continue }
-            if members.contains(where: { $0.name == inventory.etcdMemberName(of: other) }) { return (peer, members) }
+            if members.contains(where: { EtcdMemberName($0.name)?.token == inventory.etcdToken }) {
+                return (peer, members)
+            }
         }
         throw SetupError("etcd has no majority")
     }
@@ -107,7 +114,7 @@ struct EtcdMemberInstallation {
         return members.filter { member in
             if member.peerURLs.contains(peerURL) { return !member.clientURLs.isEmpty }
             let isAbandoned = member.name.isEmpty && knownURLs.isDisjoint(with: member.peerURLs)
-            return member.name == name || isAbandoned
+            return EtcdMemberName(member.name)?.nodeID == source.machine.nodeID || isAbandoned
         }
     }
 
@@ -129,7 +136,7 @@ struct EtcdMemberInstallation {
             try startWithoutData(members: retry(for: timeout, register), state: "existing")
             try waitForMember { try etcd.only(source.machine.etcdEndpoint).checkAccess() }
         }
-        try target.write(inventory.etcdToken, to: Self.startedToken)
+        try target.write(name, to: Self.startedMember)
     }
 
     /// Makes etcd expect this member, and returns all members as `NAME=URL`. The predecessor goes first, since a majority of four

@@ -7,6 +7,8 @@ struct MachineFolder {
     let inventory: ClusterInventory
     let machine: ClusterInventory.Machine
     let settings: [String: String]
+    let logDirectories: [String]
+    let warnings: [String]
 
     /// - Throws: if it is no such folder, or an incomplete copy.
     init(path: String) throws {
@@ -17,7 +19,10 @@ struct MachineFolder {
         }
         self.inventory = inventory
         self.machine = machine
-        settings = try SettingsText(files.read(SecurityFolder.serverSettings)).values()
+        let text = try SettingsText(files.read(SecurityFolder.serverSettings))
+        settings = try text.values()
+        logDirectories = try text.logDirectories()
+        warnings = try text.checkForBroker(path: files[SecurityFolder.serverSettings])
         try checkSettings()
         try checkCertificates()
     }

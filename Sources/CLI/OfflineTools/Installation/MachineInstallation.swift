@@ -20,7 +20,8 @@ package struct MachineInstallation {
         let host = source.machine.host
         guard try MachineHost.isLocal(host) else {
             throw SetupError(
-                "\(path) is the folder of \(host), which is no address of this machine (\(ProcessSetup.hostName))")
+                "\(path) is the folder of \(host), which is no address of this machine (\(ProcessSetup.hostName)). "
+                    + "If this machine replaces that one, 'martlet machine replace' writes its folder")
         }
         guard geteuid() == 0 else { throw SetupError("only root can install services: run the command with sudo") }
         guard access("/run/systemd/system", F_OK) == 0 else { throw SetupError("this machine does not run systemd") }
@@ -33,6 +34,9 @@ package struct MachineInstallation {
 
     /// What `run` does, in a sentence for each service.
     package var plan: [String] { [member?.plan, broker.plan].compactMap { $0 } }
+
+    /// What the broker would log about its settings, such as a misspelt name.
+    package var warnings: [String] { source.warnings }
 
     package var host: String { source.machine.host }
 

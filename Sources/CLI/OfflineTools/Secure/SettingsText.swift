@@ -1,3 +1,4 @@
+import MartletConfiguration
 import MartletTextFormats
 
 /// The text of a properties file that people edit too. A change leaves their other lines as they are.
@@ -7,6 +8,22 @@ struct SettingsText {
     init(_ text: String = "") { self.text = text }
 
     func values() throws -> [String: String] { try PropertiesFile(text).values }
+
+    /// Reads the text as a broker does, and returns its warnings. Only the broker's service has the values of configuration
+    /// providers, so settings with those are not checked.
+    ///
+    /// - Throws: if a broker would not start with these settings.
+    @discardableResult
+    func checkForBroker(path: String) throws -> [String] {
+        guard try values()["config.providers"] == nil else { return [] }
+        var input = ConfigurationInput()
+        input.file = ConfigurationInput.File(path: path, text: text)
+        return try BrokerConfiguration(input).warnings.map(\.description)
+    }
+
+    func logDirectories() throws -> [String] {
+        try values()["log.dirs", default: ""].split(separator: ",").map { String($0).trimmed }
+    }
 
     /// Replaces the line with this key, or adds one at the end. nil removes the line.
     mutating func set(_ key: String, to value: String?) {

@@ -38,7 +38,7 @@ extension Diagnosis {
                 age < 0 ? "there is no complete restore point" : "the newest restore point is \(Waiting.text(age)) old"
             find(
                 .error, "backup.stale", reasons.isEmpty ? what : "\(what): \(reasons)",
-                why: "A restore would lose all records since then.",
+                why: age < 0 ? "Nothing can be restored yet." : "A restore would lose all records since then.",
                 fix: "correct the cause, and run: martlet remote checkpoint")
         } else if !reasons.isEmpty {
             find(

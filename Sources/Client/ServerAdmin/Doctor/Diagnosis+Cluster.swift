@@ -158,7 +158,10 @@ extension Diagnosis {
         // A drain needs a running broker for each replica of a partition.
         let remedy =
             cluster.partitions.mostReplicas > cluster.runningNodes.count
-            ? "start a broker with its id on an empty disk or a new machine, as martlet machine install FOLDER does"
+            ? """
+            start a broker with its id on an empty disk, as martlet machine install FOLDER does; a new machine with \
+            another name first needs martlet machine replace DIRECTORY OLD NEW
+            """
             : "\(replacement), then \(removal)"
         find(
             .error, "broker.fenced", what,

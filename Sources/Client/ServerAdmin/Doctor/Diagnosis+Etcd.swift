@@ -26,7 +26,7 @@ extension Diagnosis {
             let ids = cluster.nodes.filter { $0.etcdCauses.contains(problem) }.map(\.id)
             if !ids.isEmpty { report(problem, of: brokerList(ids), members: members) }
         }
-        if members.contains(where: \.isWorking) {
+        if members.hasMajority {
             examineFailedMembers(among: members)
         } else if !members.isEmpty, !problems.contains(.unavailable) {
             // The brokers have not noticed it yet.
@@ -48,7 +48,7 @@ extension Diagnosis {
                 .error, "etcd.member", "member \(member.label) of etcd does not work",
                 why: "\(consequence) The check found: \(problem.printable).",
                 fix: """
-                    on its machine: \(Self.startingEtcd); if its disk is lost: martlet machine install FOLDER; \
+                    on its machine: \(Self.startingEtcd); if its disk or its key is lost: martlet machine install FOLDER; \
                     if it runs, let the brokers reach the client URL that it advertises
                     """)
         }
@@ -84,7 +84,8 @@ extension Diagnosis {
                 .error, "etcd.unavailable", "etcd does not respond to \(brokers)\(cause)", why: standstill,
                 fix: """
                     stop no broker; start more than half of etcd's members: \(Self.startingEtcd); if their data is lost: \
-                    martlet etcd reset DIRECTORY (or start an empty etcd), then martlet cluster recover
+                    martlet etcd reset DIRECTORY and the commands that it prints (with an etcd of your own: start an empty \
+                    one, then martlet cluster recover)
                     """)
         case .loginsDisabled:
             find(
@@ -126,9 +127,10 @@ extension Diagnosis {
                 .error, "etcd.full", "etcd has no space left", why: standstill, fix: Diagnosis.freeingSpace)
         case .notFollowed:
             find(
-                .error, "etcd.unfollowed", "the metadata in etcd is not followed any more by \(brokers)",
+                .error, "etcd.unfollowed", "\(brokers) cannot use the metadata in etcd",
                 why: "etcd was emptied, restored or replaced, or holds what a later version has written. \(standstill)",
-                fix: "stop no broker; if its log says that etcd has another metadata log: martlet cluster recover"
+                fix:
+                    "stop no broker; if a broker's log says that etcd has another metadata log: martlet cluster recover"
             )
         }
     }

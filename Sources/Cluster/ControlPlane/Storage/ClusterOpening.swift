@@ -8,6 +8,7 @@ import MartletLogging
 import MartletMetadata
 import MartletPartitions
 import MartletRuntime
+import MartletTextFormats
 
 /// Opens the metadata of a cluster, which is in etcd. As long as etcd is unreachable, the start waits for it.
 struct ClusterOpening {
@@ -75,7 +76,33 @@ struct ClusterOpening {
             if let known, known != id { return completion(.failure(otherCluster(known, id))) }
             context.identity.id = id
             store.isFounded = known == nil && id == candidate
-            if store.isFounded { warnOfOtherClusters { follow(completion) } } else { follow(completion) }
+            checkEndpoints { error in
+                if let error { return completion(.failure(error)) }
+                if store.isFounded { warnOfOtherClusters { follow(completion) } } else { follow(completion) }
+            }
+        }
+    }
+
+    /// Refuses endpoints that lead to two working etcd clusters. Otherwise:
+    ///
+    /// 1. Two of three machines are cut off. The operator replaces them, and recovers the metadata into a new etcd.
+    /// 2. They return, and their members are a majority of the former etcd.
+    /// 3. Their brokers serve a second cluster, and acknowledge the records of clients that still name them.
+    private func checkEndpoints(completion: @escaping (StartupError?) -> Void) {
+        guard let gateway = store.etcd as? EtcdGateway, gateway.endpointURLs.count > 1 else { return completion(nil) }
+        let etcdIDs = ResultCollector<String?>(count: gateway.endpointURLs.count) { ids in
+            guard Set(ids.compactMap { $0 }).count > 1 else { return completion(nil) }
+            let message = """
+                the endpoints in \(settings.store) belong to different etcd clusters. If this machine was replaced, \
+                erase it. Otherwise correct martlet.metadata.store
+                """
+            completion(StartupError(.identity, message))
+        }
+        let read = JSON(members: ["key": .string(Base64.encode(store.prefix.utf8))])
+        for (index, url) in gateway.endpointURLs.enumerated() {
+            gateway.post(read, to: "/v3/kv/range", at: url) { result in
+                etcdIDs.put((try? result.get())?["header"]?["cluster_id"]?.stringValue, at: index)
+            }
         }
     }
 

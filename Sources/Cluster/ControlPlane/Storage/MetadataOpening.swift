@@ -235,10 +235,24 @@ struct MetadataOpening {
         )
     }
 
+    /// A replaced machine must not be restarted until it succeeds. Two of them may have a majority of a former etcd.
+    private func refusalOfReplacedMachine(in image: ClusterImage) -> StartupError? {
+        let ownHosts = Set(context.configuration.advertisedListeners?.map(\.host) ?? []).subtracting([""])
+        guard image.isShared, !ownHosts.isEmpty, let registration = image.brokers[context.nodeID]?.registration,
+            let host = registration.endpoints.first?.host, !ownHosts.contains(host),
+            !context.directories.contains(where: { registration.logDirectories.contains($0.id) })
+        else { return nil }
+        return StartupError(
+            .identity,
+            "broker \(context.nodeID) was replaced by one on \(host), so \(context.directoryList) is outdated: "
+                + "erase this machine's data before it is used again")
+    }
+
     /// Goes on without directories of the last run if the settings allow it. Their partitions will seem to be empty.
     private func giveUp(_ lost: [UUID], _ image: ClusterImage) throws(StartupError) {
         let names = lost.map(\.description).joined(separator: ", ")
         guard context.configuration.acceptsLostDirectories else {
+            if let refusal = refusalOfReplacedMachine(in: image) { throw refusal }
             let paths = context.directoryList
             throw StartupError(
                 .environment,

@@ -14,6 +14,7 @@ public struct RestorePositionsRequest: KafkaRequest {
     public var groupId: String = ""
     public var isShareGroup: Bool = false
     public var topicId: UUID = .zero
+    public var topicName: String = ""
     public var positions: [RestoredPosition] = []
 
     public init() {}
@@ -22,11 +23,13 @@ public struct RestorePositionsRequest: KafkaRequest {
         groupId: String = "",
         isShareGroup: Bool = false,
         topicId: UUID = .zero,
+        topicName: String = "",
         positions: [RestoredPosition] = [],
     ) {
         self.groupId = groupId
         self.isShareGroup = isShareGroup
         self.topicId = topicId
+        self.topicName = topicName
         self.positions = positions
     }
 
@@ -35,6 +38,7 @@ public struct RestorePositionsRequest: KafkaRequest {
         groupId = try cursor.string(compact: true)
         isShareGroup = try cursor.bool()
         topicId = try cursor.uuid()
+        topicName = try cursor.string(compact: true)
         positions = try cursor.array(compact: true, version: version)
         try cursor.skipTaggedFields()
     }
@@ -44,6 +48,7 @@ public struct RestorePositionsRequest: KafkaRequest {
         try writer.write(groupId, compact: true)
         writer.write(isShareGroup)
         writer.write(topicId)
+        try writer.write(topicName, compact: true)
         try writer.writeArray(positions, compact: true, version: version)
         writer.writeUnsignedVarint(0)
     }

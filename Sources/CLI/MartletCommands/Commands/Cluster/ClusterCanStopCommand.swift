@@ -53,6 +53,7 @@ struct ClusterCanStopCommand: ParsableCommand {
         if answer.obstacles.contains(where: { $0.code.hasSuffix(".downtime") }) {
             lines.append("Add replicas or members on other machines, or accept the outage with --allow-downtime.")
         }
+        lines.append("A machine or a service that does not run may always be started.")
         return lines.map { "\($0)\n" }.joined()
     }
 

@@ -70,10 +70,10 @@ struct RegistryOptions: ParsableArguments {
                 "this user may not ask the brokers where the schema registry is. Name it with --registry https://HOST:PORT, "
                     + "or by schema.registry.url in the client's settings")
         case .unknown:
+            let listener = connection.settings["sasl.mechanism"] == nil ? "localhost:8081" : "https://:8081"
             throw SchemaFailure(
-                "no broker says where a schema registry is. Name one with --registry URL, or start the broker with "
-                    + "--set \(RegistryLocation.setting)=\(connection.settings["sasl.mechanism"] == nil ? "" : "https://")localhost:8081"
-            )
+                "no broker says where a schema registry is. Name one with --registry URL, or start each broker with "
+                    + "the setting \(RegistryLocation.setting)=\(listener)")
         }
     }
 }

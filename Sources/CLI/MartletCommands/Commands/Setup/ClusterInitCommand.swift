@@ -12,7 +12,8 @@ struct ClusterInitCommand: ParsableCommand {
             discussion: """
                 The cluster gets TLS, logins, ACLs, the console, and three replicas of which two have to be in sync. Each \
                 machine runs a broker, and the first three also run etcd. Copy each folder to its machine, run 'martlet \
-                machine install' there, and then run 'martlet cluster finish' here.
+                machine install' there, and then run 'martlet cluster finish' here. A repeated call keeps all keys, and \
+                changes only the settings that you give it.
 
                 Keep the directory secret, and back it up. You need it to add or replace a machine and to renew certificates.
                 """,
@@ -59,7 +60,7 @@ struct ClusterInitCommand: ParsableCommand {
         try options.report(
             result: "initialized", install: hosts,
             afterwards: [
-                "Then start the cluster:", "    martlet cluster finish \(options.directory)",
+                "Then wait until the cluster serves:", "    martlet cluster finish \(options.directory)",
                 "Keep \(options.directory) secret, and back it up: it has the cluster's keys and the password of admin.",
             ])
     }

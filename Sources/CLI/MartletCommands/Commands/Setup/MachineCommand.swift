@@ -64,9 +64,12 @@ struct MachineReplaceCommand: ParsableCommand {
         try directory.replaceMachine(host: old, by: new)
         // The other brokers have the addresses of etcd's members in their settings.
         let others = directory.etcdHosts.contains(new) ? directory.hosts.filter { $0 != new } : []
-        try options.report(
-            result: "replaced", install: [new] + others,
-            afterwards: ["Then wait until it has all its records:", "    martlet cluster finish \(options.directory)"])
+        var afterwards = ["Then wait until it has all its records:", "    martlet cluster finish \(options.directory)"]
+        if !others.isEmpty {
+            afterwards.append("Then restart the other brokers one at a time, with 'martlet cluster can-stop'.")
+        }
+        afterwards.append("Erase \(old) before it is on the network again: its keys stay valid.")
+        try options.report(result: "replaced", install: [new] + others, afterwards: afterwards)
     }
 }
 

@@ -29,6 +29,7 @@ struct MachineInstallCommand: ParsableCommand {
 
     func run() throws {
         let installation = try MachineInstallation(folder: folder, timeout: .seconds(Int64(timeout)))
+        for warning in installation.warnings { Terminal.current().warn(warning) }
         if !dryRun { try installation.run() }
         var lines = installation.plan
         if installation.needsRestart {

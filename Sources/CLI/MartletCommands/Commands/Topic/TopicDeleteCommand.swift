@@ -9,7 +9,7 @@ struct TopicDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "delete", abstract: "Delete topics and all their records",
-            discussion: "This cannot be undone. On a terminal the command asks first.",
+            discussion: "Only a backup brings a topic back. On a terminal the command asks first.",
             examples: [
                 Example("one topic", "martlet topic delete orders"),
                 Example("several topics, whether they exist or not", "martlet topic delete a b c --if-exists"),

@@ -5,7 +5,7 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
 
-/// Stores a group's positions in a topic that is being restored. Nobody reads that topic yet, so the group may have members.
+/// Stores a group's positions in a topic that is being restored. The group may have members that read other topics.
 ///
 /// It never replaces a position in that topic. So a request may be repeated, or arrive after the topic has begun to serve.
 struct PositionRestorer {
@@ -19,9 +19,21 @@ struct PositionRestorer {
         return request.isShareGroup && store.groups[group] != nil
     }
 
+    /// A restore does not begin while consumers are subscribed to the topic's name. Otherwise:
+    ///
+    /// 1. The point has a group at offset 100. Its consumer reads on to 200, and the topic is deleted.
+    /// 2. The topic comes back, and the consumer commits the 200 that it has in memory.
+    /// 3. It skips the next 100 records.
+    ///
+    /// The members of a share group keep no position.
+    private var hasSubscribedConsumers: Bool {
+        guard !request.isShareGroup, let existing = store.groups[group], !existing.isEmpty else { return false }
+        return existing.isSubscribed(to: Name(request.topicName))
+    }
+
     func restore(effects: inout Effects<GroupMachine>) -> ErrorCode {
         guard !hasOtherType else { return .groupIdNotFound }
-        guard !request.positions.isEmpty else { return .none }
+        guard !request.positions.isEmpty else { return hasSubscribedConsumers ? .groupSubscribedToTopic : .none }
         guard let topic = store.image.topics[request.topicId] else { return .unknownTopicId }
         guard store.image.remote.awaitsPositions(topic.id) else { return .none }
         for position in request.positions {

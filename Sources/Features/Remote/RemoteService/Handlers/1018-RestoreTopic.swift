@@ -54,7 +54,7 @@ enum RestoreTopicHandler {
             case .success(.begun(let topicID, let point)):
                 respond(RestoreTopicResponse(topicId: topicID, point: point))
             case .failure(let error):
-                respond(RestoreTopicResponse(ControllerError(.unknownServerError, "\(error)")))
+                respond(RestoreTopicResponse(ControllerError(.invalidRequest, "\(error)")))
             case nil:
                 respond(RestoreTopicResponse(ControllerError(.notController, "The broker is stopping.")))
             }

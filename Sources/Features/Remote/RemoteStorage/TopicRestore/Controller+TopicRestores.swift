@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletController
 import MartletKafkaMessages
 import MartletKafkaProtocol
@@ -78,10 +79,18 @@ extension Controller {
 }
 
 extension TopicRestorePlan {
+    /// It leaves room for many restores below the highest epoch.
+    private static let mostSkippedEpochs: Int64 = 50_000_000
+
     /// The restored batches keep their leader epochs, so a new partition cannot begin with epoch 0.
+    ///
+    /// A second restore of the same point must not repeat the epochs of the first, or consumers would not notice that the log
+    /// is shorter again. So ten epochs are skipped for each second of the point's age.
     fileprivate func raisingLeaderEpoch(of record: MetadataRecord) -> MetadataRecord {
         guard case .partition(var partition) = record else { return record }
-        let earlier = backup.topic.partitions[Int(partition.partition)].leaderEpoch
+        let atPoint = backup.topic.partitions[Int(partition.partition)].leaderEpoch
+        let skipped = min(max(now.ageMs(of: point.time), 0) / 100, Self.mostSkippedEpochs)
+        let earlier = LeaderEpoch(atPoint.rawValue &+ Int32(skipped))
         partition.state.leaderEpoch = RestoredMetadata.leaderEpoch(after: earlier, in: original, now: now)
         return .partition(partition)
     }

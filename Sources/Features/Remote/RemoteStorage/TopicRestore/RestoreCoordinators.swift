@@ -32,20 +32,30 @@ extension TopicName {
 }
 
 extension RestoreCoordinators {
-    /// - Parameter completion: gets the groups that have another type now, and therefore take no position.
-    func send(all requests: [RestorePositionsRequest], completion: @escaping RemoteCompletion<Set<String>>) {
-        var otherTypes: Set<String> = []
+    /// - Parameter completion: gets the groups that their coordinators have refused.
+    func send(all requests: [RestorePositionsRequest], completion: @escaping RemoteCompletion<RefusedGroups>) {
+        var refused = RefusedGroups()
         let sendOne = { [self] (request: RestorePositionsRequest, done: @escaping RemoteCompletion<Void>) in
             send(request) { error in
-                guard error == .none || error == .groupIdNotFound else {
+                switch error {
+                case .none: break
+                case .groupIdNotFound: refused.ofOtherType.insert(request.groupId)
+                case .groupSubscribedToTopic: refused.subscribed.insert(request.groupId)
+                default:
                     return done(.failure(.other("the coordinator of group \(request.groupId) is not ready: \(error)")))
                 }
-                if error == .groupIdNotFound { otherTypes.insert(request.groupId) }
                 done(.success(()))
             }
         }
-        requests.forEach(limit: Bucket.parallelRequests, sendOne) { completion($0.map { otherTypes }) }
+        requests.forEach(limit: Bucket.parallelRequests, sendOne) { completion($0.map { refused }) }
     }
+}
+
+struct RefusedGroups {
+    /// They have another type now than at the point, and take no position.
+    var ofOtherType: Set<String> = []
+    /// Their consumers are subscribed to the topic's name. Only a check finds these.
+    var subscribed: Set<String> = []
 }
 
 extension CoordinatorReplay {

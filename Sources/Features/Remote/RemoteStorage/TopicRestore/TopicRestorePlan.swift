@@ -153,6 +153,10 @@ public struct TopicRestorePlan: Sendable {
             let letters = settings[GroupSetting.errorsDeadletterqueueTopicName.name, default: ""]
             if !letters.isEmpty, present.topics[letters] == nil {
                 warnings.append("The dead-letter topic \(letters) of \(group) does not exist. Restore it first.")
+            } else if let topic = present.topics[letters], topic.id == original.topics[letters]?.id {
+                warnings.append(
+                    "Jobs of \(group) that were redriven since the point count as sent. 'martlet group redrive --again' sends them again."
+                )
             }
         }
         return warnings

@@ -60,7 +60,8 @@ struct TopicRestorePlanner {
         }
         guard let point = incarnations.first?.newestPoint else {
             let advice = "'martlet remote points URL --topic \(request.topic)' lists those that have it"
-            return completion(.failure(.other("no complete restore point that fits has the topic. \(advice)")))
+            return completion(
+                .failure(.other("no complete restore point of that time has a topic \(request.topic). \(advice)")))
         }
         var warnings = incarnations.dropFirst().map {
             "An earlier topic had this name \($0.text). To restore that one instead, add --point \($0.newestPoint)"
@@ -74,16 +75,27 @@ struct TopicRestorePlanner {
 
     private func checkGroups(of backup: TopicBackup, historyWarnings: [String]) {
         let checks = backup.positions.map {
-            RestorePositionsRequest(groupId: $0.groupId, isShareGroup: $0.isShareGroup)
+            RestorePositionsRequest(groupId: $0.groupId, isShareGroup: $0.isShareGroup, topicName: request.newName)
         }
-        let checked = orFail(completion) { (skipped: Set<String>) in
+        let checked = orFail(completion) { (refused: RefusedGroups) in
+            guard refused.subscribed.isEmpty else {
+                return completion(.failure(refusal(ofSubscribed: refused.subscribed)))
+            }
             let plan = TopicRestorePlan(
                 request: request, backup: backup, present: image, now: bucket.environment.wallTime,
-                skippedGroups: skipped,
+                skippedGroups: refused.ofOtherType,
                 historyWarnings: historyWarnings)
             completion(.success(.planned(plan, pin: nil)))
         }
         restores.coordinators.send(all: checks, completion: checked)
+    }
+
+    private func refusal(ofSubscribed groups: Set<String>) -> RemoteError {
+        .other(
+            """
+            consumers of \(named(groups.sorted())) are still subscribed to \(request.newName). They remember offsets of the \
+            deleted topic, and could skip records. Stop them, and start them again once the restore has begun
+            """)
     }
 
     private func refusalOfExistingName(source: TopicHistory.Incarnation?) -> RemoteError {
@@ -95,7 +107,7 @@ struct TopicRestorePlanner {
             """
             \(fact). A deleted topic had this name \(source.text). To restore it beside the present one, add \
             --point \(source.newestPoint) --as NEWNAME. To give it its name back, stop the clients that create the topic, \
-            delete the present one, and add only --point
+            delete the present one, and use --point without --as
             """)
     }
 

@@ -134,7 +134,7 @@ public final class TopicRestores {
     private func restorePositions(
         of restore: TopicRestore, in topicID: UUID, completion: @escaping RemoteCompletion<Void>
     ) {
-        let stored = orFail(completion) { [metadata] (_: Set<String>) in
+        let stored = orFail(completion) { [metadata] (_: RefusedGroups) in
             metadata.decide(completion: completion) { $0.notePositions(of: topicID) }
         }
         let read = orFail(completion) { [coordinators] (found: [RestorePositionsRequest]) in

@@ -68,7 +68,13 @@ struct RemoteRestoreTopicCommand: ParsableCommand {
             report.response.topicId = try send(request).topicId
         }
         try ClusterSession.run(connection) { [report] session in
-            TopicRestoreWatcher(of: newName, id: report.response.topicId, session: session).run {
+            let watcher = TopicRestoreWatcher(of: newName, id: report.response.topicId, session: session)
+            watcher.run {
+                guard planned.topicId.isZero || watcher.hasWaited else {
+                    return session.refuse(
+                        "nothing was restored now: the earlier restore of \(newName) has finished",
+                        "A restore never overwrites a topic. Choose another name with --as.")
+                }
                 session.write(output.choose("restored \(newName)\n", result: "restored", of: report.json))
                 session.finish()
             }

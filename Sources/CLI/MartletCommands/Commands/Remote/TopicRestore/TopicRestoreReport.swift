@@ -33,6 +33,7 @@ struct TopicRestoreReport {
             "queues      \(list(plan.shareGroups))",
             "",
             "Records that were written after the point are not restored, and groups repeat what they have read since.",
+            "A group that is not listed gets no position. Restart its consumers, and all that assign partitions themselves.",
         ]
         lines += plan.warnings
         return lines.map { "\($0.printable)\n" }.joined()

@@ -16,6 +16,8 @@ final class TopicRestoreWatcher {
     private let session: ClusterSession
     private let line: ProgressLine
     private let notice: WaitNotice
+    /// False if the restore had ended before the first look.
+    private(set) var hasWaited = false
 
     init(of topic: String, id: UUID, session: ClusterSession) {
         self.topic = topic
@@ -43,6 +45,7 @@ final class TopicRestoreWatcher {
                 line.clear()
                 return completion()
             case .success(let progress):
+                hasWaited = true
                 notice.show(progress.problems.map(\.printable), clearing: line)
                 line.show(Self.text(of: progress))
             case .failure(let error):
