@@ -133,11 +133,31 @@ extension ShareProgress.BlockedKey: JSONRepresentable {
     }
 }
 
+/// The positions of a share group. It has none in the partitions that are missing from both properties.
+package struct SharePositions {
+    package let progress: [TopicPartition: ShareProgress]
+    /// They are listed with an error or without an offset. Kafka reports -1 and no error if it cannot read a state.
+    package let unknownPartitions: Set<TopicPartition>
+
+    init(_ group: DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup) {
+        let listed = group.topics.flatMap { topic in
+            topic.partitions.map { TopicPartition(topic: topic.topicName, partition: $0.partitionIndex) }
+        }
+        progress = group.progress
+        unknownPartitions = Set(listed).subtracting(progress.keys)
+    }
+}
+
 extension GroupAdmin {
-    /// Of the partitions in which the group has a position.
+    /// Of the partitions in which the group is known to have a position.
     package func progress(
         ofShareGroup group: String, completion: @escaping AdminCompletion<[TopicPartition: ShareProgress]>
     ) {
+        sharePositions(of: group) { completion($0.map(\.progress)) }
+    }
+
+    /// Tells unknown positions from those that the group does not have.
+    package func sharePositions(of group: String, completion: @escaping AdminCompletion<SharePositions>) {
         let request = DescribeShareGroupOffsetsRequest([group], includesDetails: true)
         client.sendToCoordinator(
             of: .group(group), request, refusal: { $0.groups.first?.errorCode ?? .none }
@@ -146,7 +166,7 @@ extension GroupAdmin {
                 result.flatMap { response in
                     guard let row = response.groups.first else { return .failure(.leftOut(group)) }
                     return row.errorCode == .none
-                        ? .success(row.progress)
+                        ? .success(SharePositions(row))
                         : .failure(
                             ClientError(
                                 row.errorCode, row.errorMessage, doing: "reading the offsets of share group \(group)"))

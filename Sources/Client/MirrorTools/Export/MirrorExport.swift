@@ -20,6 +20,8 @@ package final class MirrorExport {
     private static let roundInterval = Interval.seconds(3)
     /// Before a round that was not complete is repeated, and before the export begins again.
     private static let retryInterval = Interval.milliseconds(300)
+    /// Kafka retries the write of a start offset for about 30 seconds, even if the client has given up on it.
+    private static let lateWriteWindow = Interval.seconds(45)
     /// This many notes are remembered, so that each is shown once.
     private static let maximumNotes = 10_000
 
@@ -40,6 +42,8 @@ package final class MirrorExport {
     private var problem: String?
     private var notes: Set<String> = []
     private var bytes: (transferred: Int64, shown: Int64) = (0, 0)
+    /// Until then an unanswered request may still overwrite a newer start offset.
+    private var lateWriteDeadline = MonotonicTime.distantPast
     private var hasBegun = false
     private var isEnding = false
 
@@ -99,8 +103,16 @@ package final class MirrorExport {
     /// Has the next round begin now, unless one is under way.
     func hurry() { if timer != nil, problem == nil { schedule(after: .zero) } }
 
+    /// Keeps the rounds going while an unanswered write of start offsets may take effect, so that they correct it.
+    func expectLateWrite() {
+        guard untilEnd else { return }
+        lateWriteDeadline = eventLoop.now + MirrorExport.lateWriteWindow
+        note("the target has not confirmed a share group's position, so it is watched for up to a minute")
+    }
+
     private var isAtGoal: Bool {
-        untilEnd && exporter?.exports.values.allSatisfy { $0.isStored && $0.table.position >= $0.goal } == true
+        guard untilEnd, eventLoop.now >= lateWriteDeadline else { return false }
+        return exporter?.exports.values.allSatisfy { $0.isStored && $0.table.position >= $0.goal } == true
     }
 
     private func schedule(after wait: Interval) {

@@ -114,12 +114,14 @@ public struct SourceSurvey {
 
     private func shareGroup(named name: String, exists: Bool, completion: @escaping AdminCompletion<SourceShareGroup>) {
         let configured = orFail(completion) { (settings: [String: String]) in
-            let described = orFail(completion) { (progress: [TopicPartition: ShareProgress]) in
-                let group = SourceShareGroup(name: name, settings: settings, startOffsets: progress.mapValues(\.start))
+            guard exists else { return completion(.success(SourceShareGroup(name: name, settings: settings))) }
+            let described = orFail(completion) { (positions: SharePositions) in
+                let group = SourceShareGroup(
+                    name: name, settings: settings, startOffsets: positions.progress.mapValues(\.start),
+                    unknownPartitions: positions.unknownPartitions)
                 completion(.success(group))
             }
-            guard exists else { return described(.success([:])) }
-            client.admin.groups.progress(ofShareGroup: name, completion: described)
+            client.admin.groups.sharePositions(of: name, completion: described)
         }
         client.admin.groups.shareSettings(of: name, completion: configured)
     }

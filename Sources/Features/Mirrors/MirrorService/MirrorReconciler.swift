@@ -404,7 +404,7 @@ final class MirrorReconciler {
             for group in groups {
                 let topics = topicsByGroup[group.name, default: []]
                 let partitions = topics.flatMap { sourcePartitions(ofTopic: $0, among: sources) }
-                for partition in partitions where group.startOffsets[partition] == nil {
+                for partition in partitions where group.lacksPosition(in: partition) {
                     round.startOffsets[group.name, default: [:]][partition] = -1
                 }
             }

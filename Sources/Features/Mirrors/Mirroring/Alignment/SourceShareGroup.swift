@@ -8,11 +8,22 @@ public struct SourceShareGroup: Sendable {
     public let settings: [String: String]
     /// No unfinished record comes before these offsets. Some of the later records may be finished too.
     public let startOffsets: [TopicPartition: Int64]
+    /// The group may have positions in these, but the source did not report them.
+    private let unknownPartitions: Set<TopicPartition>
 
-    public init(name: String, settings: [String: String], startOffsets: [TopicPartition: Int64]) {
+    public init(
+        name: String, settings: [String: String], startOffsets: [TopicPartition: Int64] = [:],
+        unknownPartitions: Set<TopicPartition> = []
+    ) {
         self.name = name
         self.settings = settings
         self.startOffsets = startOffsets
+        self.unknownPartitions = unknownPartitions
+    }
+
+    /// Whether the group is known to have no position in a partition.
+    public func lacksPosition(in partition: TopicPartition) -> Bool {
+        startOffsets[partition] == nil && !unknownPartitions.contains(partition)
     }
 
     /// Whether the group reads one of these topics. A group without any position may come to read each.
