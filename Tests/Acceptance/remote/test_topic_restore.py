@@ -72,14 +72,15 @@ def test_records_settings_and_positions_come_back(broker):
     assert (plan["point"], plan["consumerGroups"], plan["warnings"]) == (point, ["billing"], [])
     assert plan["settings"] == [{"name": "max.message.bytes", "value": "54321"}]
     assert "orders" not in call(broker, "topic", "list")
-    restore(broker)
+    topic_id = restore(broker)["topicId"]
     assert [read(broker, "orders", partition) for partition in range(3)] == before
     assert "54321" in call(broker, "config", "get", "--topic", "orders")
     assert committed(broker, "billing", "orders") + committed(broker, "billing", "other") == [40, 2]
 
     produce(broker, "orders", ["later"])
     backups.commit(broker, "billing", "orders", 70)
-    assert "nothing was restored now" in refusal(broker)
+    repeated = restore(broker)
+    assert (repeated["result"], repeated["topicId"]) == ("unchanged", topic_id)
     assert committed(broker, "billing", "orders") == [70]
     checkpoint(broker)
     restore(broker, "--as", "copy")

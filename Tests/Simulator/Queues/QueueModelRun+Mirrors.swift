@@ -42,8 +42,10 @@ extension QueueModelRun {
                     report: { event in
                         if case .waiting(let reasons) = event { obstacles.change { $0 = reasons } }
                     }, fail: { done(.failure(ClientError(.refused, "\($0)"))) })
-                Promotion(of: name, topics: [], quietMs: 1_000, skippedGroups: [], session) { _, _ in done(.success(()))
-                }.awaitEnd()
+                let promotion = Promotion(of: name, topics: [], quietMs: 1_000, skippedGroups: [], session) { _, _ in
+                    done(.success(()))
+                }
+                promotion.awaitEnd()
             }
         } catch let failure as ModelFailure {
             throw ModelFailure("promotion: \(failure); it waits for \(obstacles.change { $0 })")

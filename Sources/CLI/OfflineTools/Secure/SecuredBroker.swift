@@ -42,8 +42,10 @@ package struct SecuredBroker {
             Take it off this machine: whoever has it can pass for a broker. Only this command needs it (--authority-key).
             """
         ]
-        if isFirst {
+        if !shared.has(SecurityFolder.rescueSettings) {
             try security.writeRescueSettings(brokers: [listeners], keys: own)
+        }
+        if isFirst {
             try security.makeFirstUser(user, brokers: [listeners])
             parts.append("The user \(user) may do everything. The password is in \(commandConfig).")
         }

@@ -13,6 +13,7 @@ package struct SecurityFolder {
     static let serverSettings = "server.properties"
     static let clientSettings = "client.properties"
     static let librdkafkaSettings = "librdkafka.properties"
+    static let rescueSettings = "rescue.properties"
     /// The settings for the first user, which all brokers get.
     static let userSettings = "users.properties"
     static let password = "admin.password"
@@ -120,7 +121,7 @@ package struct SecurityFolder {
             ssl.truststore.location=\(files[Self.authorityCertificate])
 
             """
-        try files.write(text, to: "rescue.properties")
+        try files.write(text, to: Self.rescueSettings)
     }
 }
 

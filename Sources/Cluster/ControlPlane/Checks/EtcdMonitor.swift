@@ -4,7 +4,6 @@ import MartletKafkaMessages
 import MartletLogging
 import MartletRestartSafety
 import MartletRuntime
-import MartletTextFormats
 
 /// Polls each member of etcd, and logs those that fail or return. It runs on the control plane's thread.
 final class EtcdMonitor {
@@ -59,8 +58,7 @@ final class EtcdMonitor {
             switch result {
             case .failure(let error): completion(Probe(url: url, error: error))
             case .success(let status):
-                let range = JSON(members: ["key": .string(Base64.encode(Array(key.utf8)))])
-                gateway.post(range, to: "/v3/kv/range", at: url) { read in
+                gateway.probe(clientURL: url, key: key) { read in
                     var probe = Probe(url: url, status: status)
                     if case .failure(let error) = read { probe.error = error }
                     completion(probe)

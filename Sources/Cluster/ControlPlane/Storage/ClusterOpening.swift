@@ -8,7 +8,6 @@ import MartletLogging
 import MartletMetadata
 import MartletPartitions
 import MartletRuntime
-import MartletTextFormats
 
 /// Opens the metadata of a cluster, which is in etcd. As long as etcd is unreachable, the start waits for it.
 struct ClusterOpening {
@@ -98,10 +97,9 @@ struct ClusterOpening {
                 """
             completion(StartupError(.identity, message))
         }
-        let read = JSON(members: ["key": .string(Base64.encode(store.prefix.utf8))])
         for (index, url) in gateway.endpointURLs.enumerated() {
-            gateway.post(read, to: "/v3/kv/range", at: url) { result in
-                etcdIDs.put((try? result.get())?["header"]?["cluster_id"]?.stringValue, at: index)
+            gateway.probe(clientURL: url, key: store.prefix) { result in
+                etcdIDs.put(try? result.get(), at: index)
             }
         }
     }

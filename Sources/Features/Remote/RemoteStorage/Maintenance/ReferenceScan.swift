@@ -77,7 +77,8 @@ final class ReferenceScan {
 
     /// Reads a pin, and adds its image.
     func addPin(at key: ObjectKey, completion: @escaping RemoteCompletion<Void>) {
-        let read = orFail(completion) { [self] (pin: RestorePoint) in add(pin.image, from: key, completion: completion)
+        let read = orFail(completion) { [self] (pin: RestorePoint) in
+            add(pin.image, from: key, completion: completion)
         }
         bucket.readPoint(at: key, completion: read)
     }

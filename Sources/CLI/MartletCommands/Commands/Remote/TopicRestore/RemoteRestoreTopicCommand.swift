@@ -70,12 +70,13 @@ struct RemoteRestoreTopicCommand: ParsableCommand {
         try ClusterSession.run(connection) { [report] session in
             let watcher = TopicRestoreWatcher(of: newName, id: report.response.topicId, session: session)
             watcher.run {
-                guard planned.topicId.isZero || watcher.hasWaited else {
-                    return session.refuse(
-                        "nothing was restored now: the earlier restore of \(newName) has finished",
-                        "A restore never overwrites a topic. Choose another name with --as.")
+                if planned.topicId.isZero || watcher.hasWaited {
+                    session.write(output.choose("restored \(newName)\n", result: "restored", of: report.json))
+                } else {
+                    let text =
+                        "nothing was restored now: that restore has finished. For another copy, add --as NEWNAME\n"
+                    session.write(output.choose(text, result: "unchanged", of: report.json))
                 }
-                session.write(output.choose("restored \(newName)\n", result: "restored", of: report.json))
                 session.finish()
             }
         }
