@@ -252,6 +252,8 @@ def test_the_quota_of_etcd_is_named_before_anything_is_refused(etcd_version, tmp
     etcd.command += ["--quota-backend-bytes", str(20 << 20)]
     with etcd, brokers.Martlet(tmp_path / "broker", with_http({"martlet.metadata.store": etcd.store})) as broker:
         await_metric(broker, f'martlet_etcd_member_quota_bytes{{member="default"}} {20 << 20}')
+        assert b'martlet_etcd_member_size_bytes{member="default"} ' in get(broker, "/metrics").read()
+        await_metric(broker, 'martlet_etcd_member_alarms{member="default"} 0')
         assert "etcd.quota" not in diagnose(broker)
         connection = http.client.HTTPConnection(etcd.url.removeprefix("http://"), timeout=60)
         ballast = json.dumps({"key": "YQ==", "value": base64.b64encode(bytes(100_000)).decode()})

@@ -341,7 +341,10 @@ import Testing
             if awaited.allSatisfy({ name in series.contains { $0.hasPrefix(name) } }) { break }
             Thread.sleep(forTimeInterval: 0.1)
         }
-        let names = try TestHTTPResponse(port: broker.http, "/metrics").names
+        let metrics = try TestHTTPResponse(port: broker.http, "/metrics")
+        // This broker has neither etcd nor TLS, so these families are empty. test_restart_gates.py checks their series.
+        let emptyFamilies = metrics.body.matches(of: /# TYPE (martlet_(?:etcd_member|certificate|tls_files)_\w+)/)
+        let names = metrics.names.union(emptyFamilies.map { String($0.output.1) })
         let files = ["docs/operate/grafana/martlet.json", "docs/operate/prometheus/alerts.yml"]
         let text = try files.map { try String(contentsOf: packageFolder.appending(path: $0), encoding: .utf8) }.joined()
         let queried = Set(text.matches(of: /\b(?:kafka|martlet|process)_[a-z0-9_]+/).map { String($0.output) })
