@@ -25,6 +25,8 @@ public final class EtcdGateway: EtcdClient {
     private let settings: Settings
     /// The index of the endpoint that is asked.
     private var endpoint = 0
+    /// The endpoints that are passed over, as long as there is another one.
+    private var avoidedURLs: [String] = []
     /// What etcd has given for name and password.
     private var token: String?
     /// Requests that wait for a token. If there are any, one has been requested.
@@ -98,6 +100,27 @@ public final class EtcdGateway: EtcdClient {
         completion: @escaping (Result<JSON, EtcdError>) -> Void
     ) {
         send(GatewayRequest(path: path, body: body, clientURL: clientURL), { $0 }, completion)
+    }
+
+    /// Has one member run a transaction. Even one that only reads needs a majority.
+    ///
+    /// - Parameter completion: also gets the id of the etcd cluster to which the member belongs.
+    package func run(
+        _ transaction: EtcdTransaction, at clientURL: String,
+        completion: @escaping (Result<(response: EtcdResponse, etcdID: String?), EtcdError>) -> Void
+    ) {
+        func read(_ json: JSON) throws(GatewayError) -> (response: EtcdResponse, etcdID: String?) {
+            (response: try GatewayResponse.response(json), etcdID: json["header"]?["cluster_id"]?.stringValue)
+        }
+        var request = GatewayRequest(transaction)
+        request.clientURL = clientURL
+        send(request, read, completion)
+    }
+
+    /// Keeps the current endpoint off these `endpointURLs`, until the next call.
+    package func avoid(_ urls: [String]) {
+        avoidedURLs = urls
+        if urls.contains(endpointURLs[endpoint]) { leave(endpoint) }
     }
 
     /// The members that the current endpoint knows. It responds also while etcd has no majority.
@@ -195,7 +218,9 @@ public final class EtcdGateway: EtcdClient {
 
     /// Uses the next endpoint from now on, unless an earlier failure has done that already.
     private func leave(_ failed: Int) {
-        if endpoint == failed { endpoint = (endpoint + 1) % settings.address.endpoints.count }
+        guard endpoint == failed else { return }
+        let following = (1...endpointURLs.count).map { (failed + $0) % endpointURLs.count }
+        endpoint = following.first { !avoidedURLs.contains(endpointURLs[$0]) } ?? following[0]
     }
 
     // MARK: Users

@@ -17,6 +17,9 @@ struct StoreKeys: Sendable {
     /// How much was recovered of the logs that etcd has lost; see `FormerLogs`.
     var formerLogs: String { prefix + "former-logs" }
 
+    /// The controller epoch of the log in another etcd that has replaced this one; see `LogGeneration`.
+    var successor: String { prefix + "successor" }
+
     /// The broker that may append, if there is such a key; see `FairnessLease`.
     var turn: String { prefix + "turn" }
 

@@ -58,7 +58,7 @@ final class EtcdMonitor {
             switch result {
             case .failure(let error): completion(Probe(url: url, error: error))
             case .success(let status):
-                gateway.probe(clientURL: url, key: key) { read in
+                gateway.run(EtcdTransaction([.read(EtcdKeys(key))]), at: url) { read in
                     var probe = Probe(url: url, status: status)
                     if case .failure(let error) = read { probe.error = error }
                     completion(probe)

@@ -23,6 +23,7 @@ final class ClusterMember {
     private let healthMonitor: HealthMonitor
     /// nil for a simulated etcd, which has no members.
     private let etcdMonitor: EtcdMonitor?
+    private let etcdFence: EtcdFence?
     /// When etcd last responded; nil before and after the broker's membership.
     var etcdRespondedAt: MonotonicTime? { care.etcdRespondedAt }
     /// Whether the others go on without this broker, by metadata that it has not read.
@@ -42,6 +43,7 @@ final class ClusterMember {
         let etcd = store.etcd
         let keys = LivenessKeys(prefix: store.prefix)
         etcdMonitor = (etcd as? EtcdGateway).map { EtcdMonitor($0, key: keys.alive(context.nodeID)) }
+        etcdFence = EtcdFence(store, loop: loop)
         let lease = OwnLease(
             etcd, EventLoopTimers(loop), key: keys.alive(context.nodeID),
             value: Array(context.incarnationID.description.utf8))
@@ -95,6 +97,8 @@ final class ClusterMember {
         neighbours.update(image)
         care.start()
         healthMonitor.start()
+        etcdFence?.watch(
+            ownEpoch: { [store] in store.follower.image.position.controllerEpoch }, onFenced: context.status.fail)
     }
 
     /// Follows a change of the metadata. What comes of it is done later, when the change has been applied everywhere in this
@@ -148,6 +152,7 @@ final class ClusterMember {
     func beginLeaving(completion: @escaping () -> Void) {
         care.end()
         healthMonitor.end()
+        etcdFence?.end()
         store.metadataLog.hurry()
         briefly(membership.beginLeaving, completion)
     }
@@ -169,6 +174,7 @@ final class ClusterMember {
     func dissolve() {
         care.end()
         healthMonitor.end()
+        etcdFence?.end()
         neighbours.close()
         membership.dissolve()
     }

@@ -82,26 +82,9 @@ struct ClusterOpening {
         }
     }
 
-    /// Refuses endpoints that lead to two working etcd clusters. Otherwise:
-    ///
-    /// 1. Two of three machines are cut off. The operator replaces them, and recovers the metadata into a new etcd.
-    /// 2. They return, and their members are a majority of the former etcd.
-    /// 3. Their brokers serve a second cluster, and acknowledge the records of clients that still name them.
     private func checkEndpoints(completion: @escaping (StartupError?) -> Void) {
-        guard let gateway = store.etcd as? EtcdGateway, gateway.endpointURLs.count > 1 else { return completion(nil) }
-        let etcdIDs = ResultCollector<String?>(count: gateway.endpointURLs.count) { ids in
-            guard Set(ids.compactMap { $0 }).count > 1 else { return completion(nil) }
-            let message = """
-                the endpoints in \(settings.store) belong to different etcd clusters. If this machine was replaced, \
-                erase it. Otherwise correct martlet.metadata.store
-                """
-            completion(StartupError(.identity, message))
-        }
-        for (index, url) in gateway.endpointURLs.enumerated() {
-            gateway.probe(clientURL: url, key: store.prefix) { result in
-                etcdIDs.put(try? result.get(), at: index)
-            }
-        }
+        guard let fence = EtcdFence(store, loop: loop) else { return completion(nil) }
+        fence.checkStart(completion: completion)
     }
 
     /// A new broker with a misspelt name founds a cluster of its own. So does the first one of a second cluster, which is allowed.

@@ -1,0 +1,114 @@
+import MartletBrokerCore
+import MartletEtcdGateway
+import MartletEtcdStore
+import MartletLogging
+import MartletRuntime
+
+/// Ends the use of an etcd whose cluster was recovered into another etcd. Otherwise:
+///
+/// 1. Two of three machines are cut off. The operator replaces them, and recovers the metadata into a new etcd.
+/// 2. They return, and their members are a majority of the former etcd.
+/// 3. Their brokers serve a second cluster, and acknowledge the records of clients that still name them.
+///
+/// The first broker whose endpoints lead to both stores the fence in the former etcd. So it also holds for brokers that reach
+/// only that etcd, and for every later start.
+final class EtcdFence {
+    /// An endpoint that has served a read, which needs a majority.
+    private struct Endpoint {
+        let url: String
+        let etcdID: String?
+        let log: LogGeneration?
+
+        /// The epoch of the newest log that has replaced this endpoint's; nil if there is none.
+        func successorEpoch(among endpoints: [Endpoint]) -> Int32? {
+            guard let log else { return nil }
+            let elsewhere = endpoints.filter { $0.etcdID != etcdID }.compactMap(\.log)
+            let later = elsewhere.filter { $0.clusterID == log.clusterID && $0.epoch > log.epoch }
+            return later.map(\.epoch).max() ?? log.successorEpoch
+        }
+    }
+
+    private static let interval = Interval.seconds(1)
+
+    private let gateway: EtcdGateway
+    private let prefix: String
+    private let address: String
+    private let loop: EventLoop
+    private var isEnded = false
+
+    /// Returns nil for a single endpoint, which cannot lead to two etcd clusters.
+    init?(_ store: ClusterStore, loop: EventLoop) {
+        guard let gateway = store.etcd as? EtcdGateway, gateway.endpointURLs.count > 1 else { return nil }
+        self.gateway = gateway
+        self.loop = loop
+        prefix = store.prefix
+        address = store.address
+    }
+
+    /// - Parameter completion: gets an error if the endpoints lead to a fenced log, or to two etcd clusters.
+    func checkStart(completion: @escaping (StartupError?) -> Void) {
+        poll { [self] endpoints in
+            if endpoints.contains(where: { $0.successorEpoch(among: endpoints) != nil }) {
+                return completion(fencedError)
+            }
+            guard Set(endpoints.map(\.etcdID)).count > 1 else { return completion(nil) }
+            completion(error(because: "belong to different etcd clusters"))
+        }
+    }
+
+    /// Polls until `end`, or until the log that this broker follows is fenced.
+    ///
+    /// - Parameter ownEpoch: gives the controller epoch of the broker's metadata.
+    func watch(ownEpoch: @escaping () -> Int32, onFenced: @escaping (StartupError) -> Void) {
+        poll { [self] endpoints in
+            guard !isEnded else { return }
+            let successorEpochs = endpoints.compactMap { $0.successorEpoch(among: endpoints) }
+            if successorEpochs.contains(where: { $0 > ownEpoch() }) { return onFenced(fencedError) }
+            // A broker of the recovered cluster keeps the replaced machines as endpoints until its next start.
+            gateway.avoid(endpoints.filter { $0.successorEpoch(among: endpoints) != nil }.map(\.url))
+            loop.schedule(after: Self.interval) { [self] in watch(ownEpoch: ownEpoch, onFenced: onFenced) }
+        }
+    }
+
+    func end() { isEnded = true }
+
+    /// Reads all endpoints, and stores the fences that are missing.
+    private func poll(completion: @escaping ([Endpoint]) -> Void) {
+        let responses = ResultCollector<Endpoint?>(count: gateway.endpointURLs.count) { [self] responses in
+            let endpoints = responses.compactMap { $0 }
+            storeFences(in: endpoints) { completion(endpoints) }
+        }
+        for (index, url) in gateway.endpointURLs.enumerated() {
+            gateway.run(LogGeneration.read(prefix: prefix), at: url) { result in
+                let endpoint = result.map { Endpoint(url: url, etcdID: $0.etcdID, log: LogGeneration($0.response)) }
+                responses.put(try? endpoint.get(), at: index)
+            }
+        }
+    }
+
+    private func storeFences(in endpoints: [Endpoint], completion: @escaping () -> Void) {
+        let writes = ResultCollector<Void>(count: endpoints.count) { _ in completion() }
+        for (index, endpoint) in endpoints.enumerated() {
+            guard endpoint.log?.successorEpoch == nil, let epoch = endpoint.successorEpoch(among: endpoints) else {
+                writes.put((), at: index)
+                continue
+            }
+            Logger(label: "cluster").warning(
+                "the etcd from before a recovery works again: it is fenced, so that its brokers stop",
+                metadata: ["endpoint": "\(endpoint.url)"])
+            // After a failure, the next poll of any broker tries again.
+            gateway.run(LogGeneration.fence(prefix: prefix, successorEpoch: epoch), at: endpoint.url) { _ in
+                writes.put((), at: index)
+            }
+        }
+    }
+
+    private var fencedError: StartupError { error(because: "lead to an etcd that a recovery has replaced") }
+
+    private func error(because reason: String) -> StartupError {
+        StartupError(
+            .identity,
+            "the endpoints in \(address) \(reason). If this machine was replaced, take it off the network. "
+                + "Otherwise correct martlet.metadata.store")
+    }
+}

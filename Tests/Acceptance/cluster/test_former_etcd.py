@@ -1,0 +1,51 @@
+"""A cluster was recovered into a new etcd, and a broker returns with the former one."""
+
+import signal
+
+import pytest
+
+from testkit import brokers, clusters
+from testkit.cli import call, run
+from testkit.waiting import wait_until
+
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
+
+IDENTITY_STATUS = 3
+
+
+@pytest.mark.parametrize("reaches_the_new_etcd", [True, False])
+def test_a_running_broker_of_the_former_etcd_stops_for_good(tmp_path, reaches_the_new_etcd):
+    def store(*members):
+        return f"etcd://{','.join(member.url.removeprefix('http://') for member in members)}/tested"
+
+    def create_topic(name):
+        create = ["topic", "create", name, "--if-not-exists"]
+        wait_until(lambda: run(survivor, *create).returncode == 0, 120)
+
+    cluster = clusters.Cluster(tmp_path, {"default.replication.factor": 1, "min.insync.replicas": 1}, size=2)
+    survivor, replaced = cluster.brokers
+    former = cluster.etcd
+    new = clusters.Etcd(tmp_path / "new")
+    never_started = clusters.Etcd(tmp_path / "unreachable")
+    survivor.settings["martlet.metadata.store"] = store(former, new)
+    replaced.settings["martlet.metadata.store"] = store(former, new if reaches_the_new_etcd else never_started)
+    with cluster:
+        create_topic("before")
+        replaced.suspend()
+        cluster.await_fence(replaced)
+        former.__exit__()
+        with new:
+            wait_until(lambda: run(survivor, "cluster", "recover", "--from", "1").returncode == 0, 120)
+            create_topic("after")
+            former.__enter__()
+            wait_until(lambda: "it is fenced" in survivor.log_text())
+            replaced.process.send_signal(signal.SIGCONT)
+            assert replaced.process.wait(120) == IDENTITY_STATUS
+
+        # Now only the former etcd responds, and neither broker may use it.
+        with pytest.raises(brokers.StartFailed, match="a recovery has replaced"):
+            replaced.start()
+        assert replaced.process.wait(60) == IDENTITY_STATUS
+        with new:
+            create_topic("last")
+            assert {"before", "after", "last"} <= set(call(survivor, "topic", "list").split())
