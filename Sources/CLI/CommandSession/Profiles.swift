@@ -22,6 +22,10 @@ package struct Profiles {
         }
     }
 
+    package static func isValid(name: String) -> Bool {
+        !name.isEmpty && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }
+    }
+
     package private(set) var all: [Profile] = []
     package private(set) var current: String?
     private var lines: [Substring] = []

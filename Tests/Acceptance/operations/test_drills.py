@@ -286,20 +286,42 @@ def test_two_new_machines_found_no_second_cluster(production):
     production.count("the loss of two machines")
 
 
-def test_two_replaced_machines_return_with_a_majority_of_the_former_etcd(production):
-    for old, new in ((M2, M4), (M1, M5)):
-        production.machines[old].kill()
+@pytest.mark.parametrize("kept_running", [False, True])
+def test_two_replaced_machines_return_with_a_majority_of_the_former_etcd(production, kept_running):
+    def wait_until_both_brokers_have_failed():
+        wait_until(lambda: all(old.output("systemctl", "is-active", "martlet") == "failed" for old in pair), 120)
+
+    pair = [production.machines[M1], production.machines[M2]]
+    addresses = ", ".join(["127.0.0.1", *(old.namespace.address for old in pair)])
+    for old in pair:
+        old.namespace.filter(f"ip saddr != {{ {addresses} }} drop", f"ip daddr != {{ {addresses} }} drop")
+    for new in (M4, M5):
         production.machines[new].create()
-        production.run(f"martlet machine replace production {old} {new}")
-    production.run("; ".join(["martlet etcd reset production", *map(install, [M3, M4, M5])]))
-    production.run(f"martlet cluster recover --from 3; {FINISH}")
-    for old in (M2, M1):
-        production.machines[old].boot()
-    for old in (M2, M1):
-        machine = production.machines[old]
-        wait_until(lambda machine=machine: machine.output("systemctl", "is-active", "martlet") == "failed")
-    production.run(f"martlet cluster can-stop {M3} --wait; ssh root@{M3} systemctl restart martlet-etcd martlet")
+    reset, recover = documented("RECOVERY", "Two machines are lost")
+    assert f"{M1}, {M2} cannot be reached" in production.refusal(reset)
+    production.run(f"{reset.strip()} --yes\n{recover}")
+    production.count("the loss of two machines")
+    for old in pair:
+        if not kept_running:
+            old.kill()
+    for old in pair:
+        old.namespace.repair()
+        if not kept_running:
+            old.boot()
+    wait_until_both_brokers_have_failed()
+
+    # They stay stopped while nothing tells them of the new etcd.
+    production.run(f"ssh root@{M3} systemctl stop martlet-etcd")
+    for old in pair:
+        production.refusal(f"ssh root@{old.host} systemctl start martlet")
+    wait_until_both_brokers_have_failed()
     production.count("the return of two machines")
+
+
+def test_a_directory_from_before_the_founding_founds_no_cluster_after_a_reset(workstation):
+    workstation.run("; ".join([INIT, "martlet etcd reset production", *map(install, FIRST_HOSTS)]))
+    assert "martlet cluster recover" in workstation.refusal(FINISH)
+    workstation.run(f"{FINISH} --new")
 
 
 def test_mistakes_and_interruptions_of_the_set_up(workstation):

@@ -207,6 +207,15 @@ def test_a_new_cluster_gets_its_own_user_in_an_existing_etcd(tmp_path):
         assert "its administrator" in shell(f"martlet etcd reset {tmp_path}/shop").stderr
 
 
+def test_a_new_machine_gets_all_listeners_of_the_first_one(tmp_path):
+    output(f"martlet cluster init {tmp_path}/shop {HOSTS}")
+    first = tmp_path / "shop/192.0.2.1/server.properties"
+    first.write_text(first.read_text().replace("192.0.2.1:9093", "192.0.2.1:9093, PARTNERS://one.example:9443"))
+    output(f"martlet machine add {tmp_path}/shop 192.0.2.9")
+    listeners = "CLIENTS://192.0.2.9:9092,BROKERS://192.0.2.9:9093,PARTNERS://192.0.2.9:9443"
+    assert f"advertised.listeners={listeners}\n" in (tmp_path / "shop/192.0.2.9/server.properties").read_text()
+
+
 def test_repeating_cluster_init_changes_only_the_given_settings(tmp_path):
     init = f"martlet cluster init {tmp_path}/shop {HOSTS} --set log.retention.hours=24"
 

@@ -7,9 +7,13 @@ extension ClusterDirectory {
     ///
     /// - Parameters:
     ///   - timeout: how long to wait for a majority of etcd.
+    ///   - isKnownToBeNew: the operator's word that the cluster has never run, which is needed after a reset of etcd.
     ///   - onWait: gets what the command is waiting for.
+    ///   - warn: gets what the operator has to do besides.
     /// - Throws: if etcd has lost the cluster.
-    package func finishSetup(timeout: Interval, onWait: (String) -> Void) throws {
+    package func finishSetup(timeout: Interval, isKnownToBeNew: Bool, onWait: (String) -> Void, warn: (String) -> Void)
+        throws
+    {
         let etcd = try etcdAccess.makeAdmin()
         if !etcd.isAccessible { onWait("no majority of \(etcdAccess.store) responds") }
         do {
@@ -19,33 +23,48 @@ extension ClusterDirectory {
                 "\(error). Install each machine's folder first. This machine has to reach \(etcdAccess.store), "
                     + "and 'journalctl -u martlet-etcd' there says why etcd does not run")
         }
-        if inventory.clusterID == nil {
+        if inventory.clusterID == nil, isKnownToBeNew || !inventory.wasEtcdReset {
             var random = SystemRandomNumberGenerator()
             try etcd.foundCluster(id: UUID.random(using: &random).description)
         }
         guard let clusterID = try etcd.clusterID() else {
+            let hint = inventory.clusterID == nil ? ". If the cluster has never run, add --new" : ""
             throw SetupError(
                 "etcd does not have the metadata of \(name). Bring it back with 'martlet cluster recover', "
-                    + "or from the backup with 'martlet remote restore'")
+                    + "or from the backup with 'martlet remote restore'\(hint)")
         }
         inventory.clusterID = clusterID
         let token = inventory.existingEtcd == nil ? try runningEtcdToken() : inventory.etcdToken
         if token != inventory.etcdToken {
-            onWait(
+            warn(
                 "the former etcd works, so the reset is taken back. Copy and install again each folder that you have installed since"
             )
             inventory.etcdToken = token
         }
         inventory.isEtcdNew = false
+        inventory.replacedEtcdHosts = []
         try save()
     }
 
     /// Writes folders that give the machines a new, empty etcd.
     ///
+    /// - Parameter confirmSwitchedOff: gets the hosts of which nothing is known, if they could be a majority. Such machines may
+    ///   serve clients behind a network partition, and only the operator can rule that out.
     /// - Throws: if etcd is somebody else's, or brokers still use it.
-    package func resetEtcd() throws {
+    package func resetEtcd(confirmSwitchedOff: ([String]) throws -> Void) throws {
         try checkThatEtcdIsOwn()
-        try etcdAccess.makeAdmin().checkThatNoBrokerUsesIt()
+        let etcd = try etcdAccess.makeAdmin()
+        var unknownHosts: [String] = []
+        for host in Set(etcdHosts + inventory.replacedEtcdHosts).sorted() {
+            let endpoint = HostPort(host: host, port: ClusterInventory.Machine.etcdClientPort)
+            if etcd.responds(atURL: "https://\(endpoint)") {
+                try etcd.only(endpoint).checkThatNoBrokerUsesIt()
+            } else if try !MachineHost.refusesConnections(to: endpoint) {
+                unknownHosts.append(host)
+            }
+        }
+        if unknownHosts.count > etcdHosts.count / 2 { try confirmSwitchedOff(unknownHosts) }
+        inventory.wasEtcdReset = true
         inventory.renewEtcdToken()
         try save()
     }

@@ -1,4 +1,6 @@
 import MartletFiles
+import MartletRuntime
+import MartletTextFormats
 
 /// These change only the directory. The cluster follows when the folders are installed.
 extension ClusterDirectory {
@@ -21,6 +23,7 @@ extension ClusterDirectory {
         guard old != new else { throw SetupError("a machine that keeps its name only needs 'martlet machine install'") }
         if let index = hosts.firstIndex(of: old) {
             try MachineHost.check(new, besides: hosts.filter { $0 != old })
+            if etcdHosts.contains(old) { inventory.replacedEtcdHosts.append(old) }
             inventory.machines[index].host = new
             inventory.machines[index].generation += 1
             try write(settings(of: old), adaptedTo: inventory.machines[index])
@@ -48,8 +51,19 @@ extension ClusterDirectory {
     private func write(_ template: SettingsText, adaptedTo machine: ClusterInventory.Machine) throws {
         var settings = template
         settings.set("node.id", to: "\(machine.nodeID)")
-        settings.set("advertised.listeners", to: machine.listeners.advertised)
+        let listeners = try settings.values()["advertised.listeners", default: machine.listeners.advertised]
+        let moved = try listeners.split(separator: ",").map { try move(listener: String($0).trimmed, to: machine.host) }
+        settings.set("advertised.listeners", to: moved.joined(separator: ","))
         try write(settings, of: machine.host)
+    }
+
+    /// - Parameter listener: `NAME://HOST:PORT`.
+    private func move(listener: String, to host: String) throws -> String {
+        let parts = listener.split(separator: ":")
+        guard let name = parts.first, let port = parts.last.flatMap({ UInt16($0) }) else {
+            throw SetupError("'\(listener)' in advertised.listeners is not NAME://HOST:PORT")
+        }
+        return "\(name)://\(HostPort(host: host, port: port))"
     }
 
     private func hasFolder(of host: String) -> Bool {

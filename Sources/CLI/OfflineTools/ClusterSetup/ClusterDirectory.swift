@@ -72,7 +72,7 @@ package final class ClusterDirectory {
         }
         try folder.copy(etcdAccess.fileNames + [Self.bucketCredentials].filter(files.has), from: files)
         var settings = try settings(of: machine.host)
-        settings.set(etcdAccess.settings(keys: BrokerInstallation.settingsFolder))
+        settings.set(etcdAccess.settings(keys: MachinePaths.settings))
         try write(settings, of: machine.host)
         var copy = inventory
         copy.ownHost = machine.host

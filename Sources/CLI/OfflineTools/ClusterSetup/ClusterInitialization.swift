@@ -27,6 +27,8 @@ package struct ClusterInitialization {
         self.hosts = hosts
     }
 
+    package var name: String { String(files.path.split(separator: "/").last ?? "") }
+
     package func run() throws {
         let credentials = try bucketCredentials.map { try readText($0) }
         if !files.has(ClusterInventory.fileName) { try create() }
@@ -39,11 +41,6 @@ package struct ClusterInitialization {
     }
 
     private func create() throws {
-        let name = String(files.path.split(separator: "/").last ?? "")
-        guard !name.isEmpty, name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }) else {
-            throw SetupError(
-                "the directory's name '\(name)' names the cluster, so it may only have letters, digits, - and _")
-        }
         for (index, host) in hosts.enumerated() { try MachineHost.check(host, besides: Array(hosts[..<index])) }
         try existingEtcd?.checkThatNameIsFree()
         try checkThatDirectoryIsUnused()
@@ -96,7 +93,7 @@ package struct ClusterInitialization {
     private func firstSettings(of machine: ClusterInventory.Machine, in directory: ClusterDirectory) throws
         -> SettingsText
     {
-        let keys = BrokerInstallation.settingsFolder
+        let keys = MachinePaths.settings
         var text = try directory.security.brokerSettings(
             nodeID: machine.nodeID, listeners: machine.listeners, data: "/var/lib/martlet", keys: keys)
         text.set(Self.defaults)

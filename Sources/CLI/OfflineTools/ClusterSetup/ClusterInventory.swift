@@ -36,6 +36,10 @@ struct ClusterInventory: Equatable {
     var etcdToken = ""
     /// Whether members without data may form the etcd with this token. Otherwise they can only join it.
     var isEtcdNew = false
+    /// The hosts that have lost their member of etcd to another host since the last `cluster finish`. They may still run it.
+    var replacedEtcdHosts: [String] = []
+    /// If so, the cluster may have existed although `clusterID` is nil: the directory may be a copy from before it was founded.
+    var wasEtcdReset = false
     /// Kafka's id of the cluster; nil until it is founded.
     var clusterID: String?
     /// In the folder of a machine, the host for which it is meant.
@@ -94,6 +98,8 @@ extension ClusterInventory {
         }
         existingEtcd = values["etcd.existing"]
         etcdUser = values["etcd.user"]
+        replacedEtcdHosts = values["etcd.replaced.hosts", default: ""].split(separator: ",").map { String($0) }
+        wasEtcdReset = values["etcd.reset"] == "true"
         clusterID = values["cluster.id"]
         ownHost = values["own.host"]
         guard machines.count >= Self.etcdNodeIDs.count else { throw damage }
@@ -114,6 +120,8 @@ extension ClusterInventory {
         file.set("etcd.existing", to: existingEtcd)
         file.set("etcd.user", to: etcdUser)
         file.set("etcd.token", to: etcdToken)
+        file.set("etcd.replaced.hosts", to: replacedEtcdHosts.joined(separator: ","))
+        file.set("etcd.reset", to: "\(wasEtcdReset)")
         // A required line comes last, so that a truncated copy is noticed.
         file.set("etcd.new", to: "\(isEtcdNew)")
         try folder.write(file.text, to: Self.fileName)

@@ -3,7 +3,6 @@ import MartletRuntime
 
 /// The broker's part of a `MachineInstallation`.
 struct BrokerInstallation {
-    static let settingsFolder = PrivateFolder(path: "/etc/martlet")
     /// The settings as they were last installed, by which later edits on the machine are noticed.
     private static let installedSettings = ".server.properties.installed"
     /// systemd removes this folder when the broker stops.
@@ -23,7 +22,7 @@ struct BrokerInstallation {
     init(_ source: MachineFolder, isFirst: Bool) throws {
         self.source = source
         service = try SystemService("martlet")
-        target = PrivateFolder(path: Self.settingsFolder.path, readers: service.group)
+        target = PrivateFolder(path: MachinePaths.settings.path, readers: service.group)
         self.isFirst = isFirst
         let isRunning = try service.isRunning()
         let current = try target.readIfPresent(SecurityFolder.serverSettings)
@@ -89,7 +88,7 @@ struct BrokerInstallation {
     }
 
     private func keepCopies(of names: [String]) throws {
-        let copies = Self.settingsFolder.subfolder("before-installation")
+        let copies = MachinePaths.settings.subfolder("before-installation")
         try copies.copy(names.filter { target.has($0) && !copies.has($0) }, from: target)
     }
 

@@ -16,7 +16,6 @@ struct EtcdMemberInstallation {
         case join
     }
 
-    private static let runtimeFolder = PrivateFolder(path: "/run/martlet-install")
     private static let firstStartSettings = "etcd-first-start.env"
     private static let settings = "etcd.env"
     /// It has the name of the last member of which this machine had data.
@@ -122,7 +121,7 @@ struct EtcdMemberInstallation {
 
     func run() throws {
         if !hasData || !wasStarted { try service.stop() }
-        try Self.runtimeFolder.remove(Self.firstStartSettings)
+        try MachinePaths.installation.remove(Self.firstStartSettings)
         try target.copy([EtcdAccess.authority, ClusterDirectory.memberCertificate], from: source.files)
         try target.write(serviceSettings, to: Self.settings)
         switch action {
@@ -143,7 +142,11 @@ struct EtcdMemberInstallation {
     /// members would need one of the two that do not run.
     private func register() throws -> [String] {
         let (peer, before) = try findMajority()
-        for predecessor in predecessors(among: before) { try peer.remove(predecessor) }
+        for predecessor in predecessors(among: before) {
+            // Another installation may have changed the members since this one has chosen its action.
+            try checkRemoval(of: predecessor)
+            try peer.remove(predecessor)
+        }
         if try !peer.membersOfMajority().contains(where: { $0.peerURLs.contains(peerURL) }) {
             try peer.addMember(peerURL: peerURL)
         }
@@ -154,8 +157,8 @@ struct EtcdMemberInstallation {
 
     private func startWithoutData(members: [String], state: String) throws {
         let settings = "ETCD_INITIAL_CLUSTER=\(members.joined(separator: ","))\nETCD_INITIAL_CLUSTER_STATE=\(state)\n"
-        try Self.runtimeFolder.write(settings, to: Self.firstStartSettings)
-        defer { try? Self.runtimeFolder.remove(Self.firstStartSettings) }
+        try MachinePaths.installation.write(settings, to: Self.firstStartSettings)
+        defer { try? MachinePaths.installation.remove(Self.firstStartSettings) }
         try service.start()
         try waitForMember {
             guard hasData else { throw SetupError("it has written nothing to \(data.path)") }

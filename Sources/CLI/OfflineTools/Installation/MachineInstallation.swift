@@ -25,8 +25,8 @@ package struct MachineInstallation {
         }
         guard geteuid() == 0 else { throw SetupError("only root can install services: run the command with sudo") }
         guard access("/run/systemd/system", F_OK) == 0 else { throw SetupError("this machine does not run systemd") }
-        lock = try PrivateFolder(path: "/run/martlet-install").lock()
-        let installed = try ClusterInventory(in: BrokerInstallation.settingsFolder)
+        lock = try MachinePaths.installation.lock()
+        let installed = try ClusterInventory(in: MachinePaths.settings)
         if let installed { try source.checkThatItSucceeds(installed) }
         broker = try BrokerInstallation(source, isFirst: installed == nil)
         member = source.hasEtcdMember ? try EtcdMemberInstallation(source, timeout: timeout) : nil

@@ -72,7 +72,7 @@ struct ProfileCreateCommand: ParsableCommand {
     @OptionGroup var output: OutputOptions
 
     func validate() throws {
-        guard !name.isEmpty, name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0)) }) else {
+        guard Profiles.isValid(name: name) else {
             throw ValidationError("the name of a profile consists of letters, digits, - and _")
         }
     }

@@ -24,11 +24,15 @@ struct ClusterFinishCommand: ParsableCommand {
     @OptionGroup var options: ClusterDirectoryOptions
     @Option(unit: .seconds, help: "How long to wait for etcd, and then for the brokers.")
     var timeout: Int32 = 300
+    @Flag(help: "Found the cluster although etcd was reset. Use it only if the cluster has never run.")
+    var new = false
 
     func run() throws {
         let directory = try options.open()
         let notice = WaitNotice(.current())
-        try directory.finishSetup(timeout: .seconds(Int64(timeout))) { notice.show([$0]) }
+        try directory.finishSetup(
+            timeout: .seconds(Int64(timeout)), isKnownToBeNew: new, onWait: { notice.show([$0]) },
+            warn: { Terminal.current().warn($0) })
         try createProfile(for: directory)
         try waitForBrokers(of: directory)
         let console = HostPort(host: directory.hosts[0], port: ClusterInitialization.consolePort)

@@ -51,6 +51,11 @@ struct ClusterInitCommand: ParsableCommand {
 
     func run() throws {
         var initialization = ClusterInitialization(path: options.directory, hosts: hosts)
+        guard Profiles.isValid(name: initialization.name) else {
+            throw ValidationError(
+                "the directory's name '\(initialization.name)' names the cluster, so it may only have letters, digits, - and _"
+            )
+        }
         let bucketLines = bucket.map { ["martlet.remote.url=\($0)"] + bucketOptions.brokerSettings } ?? []
         let bucketSettings = try bucketLines.map { try SettingArgument(argument: $0) }
         initialization.settings = (bucketSettings + settings).map { (key: $0.key, value: $0.value) }

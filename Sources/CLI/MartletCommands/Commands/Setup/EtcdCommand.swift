@@ -39,17 +39,25 @@ struct EtcdResetCommand: ParsableCommand {
             commandName: "reset", abstract: "Write folders that give the machines a new, empty etcd",
             discussion: """
                 Use it if two or all members of etcd have lost their data. It is refused while brokers use an etcd with a \
-                majority. The machines change only when you install the folders, and they keep the files of the former etcd.
+                majority. The machines change only when you install the folders, and they keep the files of the former etcd. \
+                If two machines cannot be reached, you have to confirm that they are switched off.
                 """,
             examples: [Example("etcd is lost", "martlet etcd reset production")],
             seeAlso: ["martlet cluster recover", "martlet remote restore"])
     }
 
     @OptionGroup var options: ClusterDirectoryOptions
+    @OptionGroup var confirmation: ConfirmationOptions
 
     func run() throws {
         let directory = try options.open()
-        try directory.resetEtcd()
+        try directory.resetEtcd { hosts in
+            try confirmation.requireConfirmation(
+                warning: """
+                    \(listed("machine", hosts)) cannot be reached, and may still serve the cluster. Records that they accept \
+                    would be lost. Make sure that they are switched off or destroyed, and that they stay so
+                    """, action: "Reset etcd", declined: "nothing is changed")
+        }
         try options.report(
             result: "reset", install: directory.hosts,
             afterwards: [

@@ -23,7 +23,8 @@ struct MachineAddCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
             commandName: "add", abstract: "Write the folder of a further broker",
-            discussion: "It gets the settings of the first machine, except for broker.rack.",
+            discussion:
+                "It gets the settings of the first machine, without broker.rack. All its listeners advertise the new host.",
             examples: [Example("a fourth broker", "martlet machine add production m4.example")])
     }
 
