@@ -9,6 +9,7 @@ struct BatchReader: ~Copyable {
     private let endOffset: Int64
     private var window: FileWindow
     private var expectedOffset: Int64
+    private var offsets: OffsetVerifier
 
     /// Where the next batch begins.
     private(set) var position: Int64 = 0
@@ -28,6 +29,7 @@ struct BatchReader: ~Copyable {
         endOffset = segment.nextOffset
         window = FileWindow(file, end: segment.writtenSize, size: max(bufferSize, RecordBatchHeader.size))
         expectedOffset = segment.baseOffset
+        offsets = OffsetVerifier(of: segment, expectedOffset: segment.baseOffset)
     }
 
     var isAtEnd: Bool { position >= window.end }
@@ -45,6 +47,11 @@ struct BatchReader: ~Copyable {
         else { throw corrupt }
         if bytes.count < header.totalSize { bytes = try load(header.totalSize) }
         guard let batch = try? RecordBatchView(bytes), batch.isChecksumValid else { throw corrupt }
+        do {
+            try offsets.add(header, at: position)
+        } catch {
+            throw corrupt
+        }
         position += Int64(header.totalSize)
         expectedOffset = header.nextOffset
         return batch

@@ -9,11 +9,12 @@ import MartletRecords
 ///
 /// Compaction never adds a record, and never ends a segment earlier. So a list that is outdated itself makes no file damaged.
 struct CompactedSegments {
-    /// One line of the file.
+    /// A line with four numbers, and a line with three for each of the checksums. Earlier versions skip those.
     struct Entry {
         var offsets: Range<Int64>
         var size: Int64 = 0
         var recordCount: Int64 = 0
+        var offsetChecksums: [OffsetChecksum] = []
     }
 
     private let location: LogLocation
@@ -28,17 +29,26 @@ struct CompactedSegments {
         let bytes = try location.fileSystem.readAll(path) ?? []
         for line in TextCheckpoint.decode(bytes) ?? [] {
             let fields = line.compactMap { Int64($0) }
-            guard fields.count == 4, 0 <= fields[0], fields[0] < fields[1] else { continue }
-            entries[fields[0]] = Entry(offsets: fields[0]..<fields[1], size: fields[2], recordCount: fields[3])
+            if fields.count == 4, 0 <= fields[0], fields[0] < fields[1] {
+                entries[fields[0]] = Entry(offsets: fields[0]..<fields[1], size: fields[2], recordCount: fields[3])
+            } else if fields.count == 3 {
+                entries[fields[0]]?.offsetChecksums.append(OffsetChecksum(offsetSum: fields[1], hashSum: fields[2]))
+            }
         }
     }
 
     /// Lists a segment whose file has its final name, in place of those that it replaces and those before `firstOffset`.
     mutating func add(_ segment: Segment, firstOffset: Int64) throws(FileError) {
         let offsets = segment.baseOffset..<segment.nextOffset
-        if let known = entries[segment.baseOffset], known.offsets == offsets, known.size == segment.size { return }
+        if let known = entries[segment.baseOffset], known.offsets == offsets, known.size == segment.size,
+            known.offsetChecksums == segment.offsetChecksums
+        {
+            return
+        }
         entries = entries.filter { $0.key >= firstOffset && !offsets.contains($0.key) }
-        entries[segment.baseOffset] = try measure(segment, upTo: segment.nextOffset)
+        var entry = try measure(segment, upTo: segment.nextOffset)
+        entry.offsetChecksums = segment.offsetChecksums
+        entries[segment.baseOffset] = entry
         _ = try storeUnlessDiskFull()
     }
 
@@ -84,8 +94,10 @@ struct CompactedSegments {
     }
 
     private func storeUnlessDiskFull() throws(FileError) -> Bool {
-        let lines = entries.sorted { $0.key < $1.key }.map { base, entry in
-            "\(base) \(entry.offsets.upperBound) \(entry.size) \(entry.recordCount)"
+        var lines: [String] = []
+        for (base, entry) in entries.sorted(by: { $0.key < $1.key }) {
+            lines.append("\(base) \(entry.offsets.upperBound) \(entry.size) \(entry.recordCount)")
+            lines += entry.offsetChecksums.map { "\(base) \($0.offsetSum) \($0.hashSum)" }
         }
         return try location.fileSystem.replaceUnlessDiskFull(path, with: TextCheckpoint.encode(lines), sync: true)
     }
@@ -96,7 +108,9 @@ extension LogRecoverer {
     mutating func checkCompactedSegments() throws(ReadFailure) {
         let list = try disk { () throws(FileError) in try CompactedSegments(in: location) }
         listedEnd = list.entries.values.map(\.offsets.upperBound).max() ?? 0
-        for index in segments.indices.dropLast() where list.entries[segments[index].baseOffset] != nil {
+        for index in segments.indices.dropLast() {
+            guard let entry = list.entries[segments[index].baseOffset] else { continue }
+            segments[index].offsetChecksums = entry.offsetChecksums
             let isOutdated = try disk { () throws(FileError) in try list.isOutdated(segments[index]) }
             segments[index].version = isOutdated ? .outdated : .compacted
             if isOutdated { try rebuild(from: segments[index].baseOffset) }

@@ -6,11 +6,10 @@ import MartletRecords
 /// Reads a part of a segment from the disk itself. It compares the batches with their checksums, their neighbours and the
 /// leader epochs, and then the index entries with the batches.
 struct SegmentScrub: Sendable {
-    /// What the indexes may say of an intact batch.
+    /// An intact batch of the slice.
     private struct Batch {
         let position: Int64
-        let lastOffset: Int64
-        let maxTimestamp: Int64
+        let header: RecordBatchHeader
     }
 
     private let slice: LogSlice
@@ -58,12 +57,15 @@ struct SegmentScrub: Sendable {
         guard try hasSize(segment.offsetIndex.storedSize, kind: .offsetIndex) else { return .offsetIndex }
         guard try hasSize(segment.timeIndex.storedSize, kind: .timeIndex) else { return .timeIndex }
         try readBatches()
+        for batch in batches { reading.digest.add(batch.header, within: slice.offsets) }
         if reading.hasUnmarkedGap { try storeGapMarker() }
         for entry in try entries(of: segment.offsetIndex, kind: .offsetIndex, relativeOffset: { $0.relativeOffset }) {
             guard batch(endingAt: entry.relativeOffset)?.position == Int64(entry.position) else { return .offsetIndex }
         }
         for entry in try entries(of: segment.timeIndex, kind: .timeIndex, relativeOffset: { $0.relativeOffset }) {
-            guard batch(endingAt: entry.relativeOffset)?.maxTimestamp == entry.timestamp else { return .timeIndex }
+            guard batch(endingAt: entry.relativeOffset)?.header.maxTimestamp == entry.timestamp else {
+                return .timeIndex
+            }
         }
         return nil
     }
@@ -102,6 +104,8 @@ struct SegmentScrub: Sendable {
             } catch .damaged(let position, let expectedOffset) {
                 let range = try segment.examineDamage(at: position, expectedOffset: expectedOffset, location)
                 reading.damage.append(range)
+                // A changed offset is found only at the end of its block, so the batches after it are read twice.
+                batches.removeAll { $0.position >= position }
                 start = Segment.Start(position: range.positions.upperBound, expectedOffset: range.offsets.upperBound)
             }
         }
@@ -111,7 +115,13 @@ struct SegmentScrub: Sendable {
     private mutating func findStart() throws(ReadFailure) -> Segment.Start {
         let first = slice.offsets.lowerBound
         do {
-            return try segment.start(location, .blocking) { entry, base in Int64(entry.relativeOffset) < first - base }
+            let start = try segment.start(location, .blocking) { entry, base in
+                Int64(entry.relativeOffset) < first - base
+            }
+            if segment.offsetChecksums.isEmpty { return start }
+            // Those checksums need all batches of a block.
+            let blockStart = start.position - start.position % VerifiedBlocks.blockSize
+            return try segment.start(location, .blocking) { entry, _ in Int64(entry.position) <= blockStart }
         } catch .badIndex {
             // Either the entry or its batch is damaged, and only the batches before them tell which.
             return Segment.Start(position: 0, expectedOffset: baseOffset)
@@ -123,6 +133,7 @@ struct SegmentScrub: Sendable {
         var walker = BatchWalker(
             file, .blocking, from: start.position, to: segment.writtenSize, expectedOffset: start.expectedOffset,
             offsetLimit: segment.offsetLimit, skipping: segment.damage, window: BatchWalker.contentWindow)
+        var offsets = OffsetVerifier(of: segment, expectedOffset: start.expectedOffset)
         while walker.expectedOffset < reading.endOffset {
             let expected = walker.expectedOffset
             guard let header = try walker.next() else {
@@ -138,6 +149,7 @@ struct SegmentScrub: Sendable {
                 guard header.baseOffset < upgradeOffset else { throw walker.damaged }
                 reading.hasUnmarkedGap = true
             }
+            try offsets.add(header, at: walker.batchPosition)
             add(header, at: walker.batchPosition)
         }
     }
@@ -150,8 +162,7 @@ struct SegmentScrub: Sendable {
 
     private mutating func add(_ header: RecordBatchHeader, at position: Int64) {
         guard slice.offsets.overlaps(header.baseOffset..<header.nextOffset) else { return }
-        batches.append(Batch(position: position, lastOffset: header.lastOffset, maxTimestamp: header.maxTimestamp))
-        reading.digest.add(header, within: slice.offsets)
+        batches.append(Batch(position: position, header: header))
         if header.recordCount > 0 { reading.hasRecords = true }
         if position - batches[0].position > 2 * slice.bytes {
             reading.endOffset = min(reading.endOffset, header.nextOffset)
@@ -182,7 +193,7 @@ struct SegmentScrub: Sendable {
 
     private func batch(endingAt relativeOffset: UInt32) -> Batch? {
         let offset = baseOffset &+ Int64(relativeOffset)
-        let index = batches.partitionPoint { $0.lastOffset >= offset }
-        return index < batches.count && batches[index].lastOffset == offset ? batches[index] : nil
+        let index = batches.partitionPoint { $0.header.lastOffset >= offset }
+        return index < batches.count && batches[index].header.lastOffset == offset ? batches[index] : nil
     }
 }

@@ -46,6 +46,7 @@ extension Segment {
         var walker = BatchWalker(
             try openLog(location), mode, from: start.position, to: writtenSize, expectedOffset: start.expectedOffset,
             offsetLimit: offsetLimit, skipping: damage, window: BatchWalker.contentWindow)
+        var offsets = OffsetVerifier(of: self, expectedOffset: start.expectedOffset)
         while walker.position < end, let header = try walker.next() {
             if walker.batchPosition >= end { return }
             if walker.batchPosition >= first,
@@ -54,6 +55,7 @@ extension Segment {
             {
                 throw walker.damaged
             }
+            try offsets.add(header, at: walker.batchPosition)
         }
     }
 

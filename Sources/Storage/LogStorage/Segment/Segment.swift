@@ -52,6 +52,8 @@ struct Segment: Sendable {
 
     var version = Version.original
     var verified = VerifiedBlocks()
+    /// One for each block, if this replica's compaction has left gaps in the segment.
+    var offsetChecksums: [OffsetChecksum] = []
     var damage: [DamagedRange] = []
 
     /// Whether nothing is appended any more: another segment follows, and that roll cannot be reverted. While the first

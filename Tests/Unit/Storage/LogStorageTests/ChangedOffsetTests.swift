@@ -1,0 +1,48 @@
+import MartletLogModels
+import MartletLogStorage
+import MartletSimulatedDisk
+import Testing
+
+/// Two compacted replicas, whose first batch has offset 5 and a gap on each side.
+@Suite struct ChangedOffsetTests {
+    let damaged: LogHarness
+    let intact: LogHarness
+
+    init() throws {
+        damaged = try LogHarness(SimulatedFileSystem(), "/t-0", configuration: .compacted)
+        intact = try LogHarness(SimulatedFileSystem(), "/t-0", configuration: .compacted)
+        for harness in [damaged, intact] {
+            for offset in 0..<10 { try harness.append([Keyed(offset == 5 ? "rare" : "frequent", "\(offset)")]) }
+            try harness.roll()
+            try harness.compact()
+        }
+        try #require(try intact.records().map(\.offset) == [5, 9])
+    }
+
+    private func moveFirstBatch(to offset: UInt8) throws {
+        var bytes = try damaged.content(firstLog)
+        bytes[7] = offset
+        try damaged.replace(firstLog, with: bytes)
+        try damaged.reopen()
+    }
+
+    @Test(arguments: [4, 7] as [UInt8]) func aReaderStopsUntilTheRepair(offset: UInt8) throws {
+        try moveFirstBatch(to: offset)
+        if case .bytes = damaged.read(from: 5) { Issue.record("the read went on") }
+        #expect(damaged.log.corruptOffsets == [0..<9])
+        try damaged.repair(from: intact)
+        #expect(try damaged.records() == intact.records())
+    }
+
+    @Test func theScrubberFindsIt() throws {
+        try moveFirstBatch(to: 4)
+        let scrub = damaged.log.scrub(.batches(damaged.log.storedSlices[0], digestOffsets: damaged.log.storedOffsets))
+        #expect(try scrub.run().get().damagedOffsets == [0..<9])
+    }
+
+    @Test func compactionDoesNotCopyIt() throws {
+        try moveFirstBatch(to: 4)
+        try damaged.roll()
+        #expect(throws: CompactionError.self) { try damaged.compact() }
+    }
+}
