@@ -109,7 +109,8 @@ enum Batches {
         var filter = BatchFilter(maximumDecompressedSize: 1 << 20, scratch: Codecs.scratch)
         var position = 0
         let outcome = requireSuccess("an accepted batch cannot be filtered") {
-            try filter.filter(batch, horizon: .init(time: now.timestamp, isWanted: true)) { _ in
+            try filter.filter(batch, horizon: .init(time: now.timestamp, isWanted: true, replacesExisting: false)) {
+                _ in
                 position += 1
                 return position % 2 == 1
             }

@@ -28,10 +28,13 @@ public struct BatchFilter: ~Copyable {
         public var time: Int64
         /// Whether the batch gets a horizon even if it keeps no tombstone.
         public var isWanted: Bool
+        /// Whether a batch that has a horizon is treated as if it had none.
+        public var replacesExisting: Bool
 
-        public init(time: Int64, isWanted: Bool) {
+        public init(time: Int64, isWanted: Bool, replacesExisting: Bool) {
             self.time = time
             self.isWanted = isWanted
+            self.replacesExisting = replacesExisting
         }
     }
 
@@ -66,7 +69,8 @@ public struct BatchFilter: ~Copyable {
         let records = try scratch.decompress(batch.storedRecords, compression, limit: maximumDecompressedSize)
         let selection = try select(records, batch.header, choose)
         if selection.count == 0 { return .empty }
-        let needsHorizon = !batch.header.attributes.hasDeleteHorizon && (selection.hasTombstone || horizon.isWanted)
+        let keepsHorizon = batch.header.attributes.hasDeleteHorizon && !horizon.replacesExisting
+        let needsHorizon = !keepsHorizon && (selection.hasTombstone || horizon.isWanted)
         if selection.isWhole, !needsHorizon { return .unchanged }
         if selection.isWhole { kept.write(records) }
         var header = batch.header

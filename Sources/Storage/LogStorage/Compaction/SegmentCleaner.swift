@@ -117,7 +117,7 @@ struct SegmentCleaner: ~Copyable {
         if header.baseOffset >= mappedEnd { return .kept }
         let end = mappedEnd
         let keepsTombstones = !hasExpired(header)
-        let outcome = try filter.filter(batch, horizon: horizon(isWanted: false)) { group, verdicts in
+        let outcome = try filter.filter(batch, horizon: horizon(for: header, isWanted: false)) { group, verdicts in
             let hashes = group.map { $0.key.map { map.hash($0) } }
             map.fetch(hashes)
             for (record, hash) in zip(group, hashes) {
@@ -146,7 +146,8 @@ struct SegmentCleaner: ~Copyable {
         if let transaction { target.keep(transaction) }
         guard isSpent else { return .kept }
         if hasExpired(header) { return mustStay ? .emptied : .dropped }
-        return fate(try filter.filter(batch, horizon: horizon(isWanted: true)) { _ in true }, mustStay: mustStay)
+        return fate(
+            try filter.filter(batch, horizon: horizon(for: header, isWanted: true)) { _ in true }, mustStay: mustStay)
     }
 
     private func fate(_ outcome: BatchFilter.Outcome, mustStay: Bool) -> Fate {
@@ -157,13 +158,21 @@ struct SegmentCleaner: ~Copyable {
         }
     }
 
+    /// Whether this replica compacts a batch for the first time. A horizon that it has then comes from another copy, and
+    /// says nothing about the readers of this one:
+    ///
+    /// 1. A replica with a value is away for longer than `delete.retention.ms`, and then copies the expired tombstone.
+    /// 2. A consumer reads the value from this replica.
+    /// 3. One pass removes both the value and the tombstone. The consumer keeps the value for ever.
+    private func isDirty(_ header: RecordBatchHeader) -> Bool { header.nextOffset > compaction.firstDirtyOffset }
+
     private func hasExpired(_ header: RecordBatchHeader) -> Bool {
-        guard options.expiresDeletions, let horizon = header.deleteHorizon else { return false }
+        guard options.expiresDeletions, !isDirty(header), let horizon = header.deleteHorizon else { return false }
         return horizon <= options.now.timestamp
     }
 
-    private func horizon(isWanted: Bool) -> BatchFilter.Horizon {
+    private func horizon(for header: RecordBatchHeader, isWanted: Bool) -> BatchFilter.Horizon {
         let (time, overflow) = options.now.timestamp.addingReportingOverflow(compaction.configuration.deleteRetentionMs)
-        return BatchFilter.Horizon(time: overflow ? .max : time, isWanted: isWanted)
+        return BatchFilter.Horizon(time: overflow ? .max : time, isWanted: isWanted, replacesExisting: isDirty(header))
     }
 }

@@ -111,6 +111,26 @@ struct CompactionTests {
         #expect(try harness.table() == ["b": "1"])
     }
 
+    @Test func aCopiedTombstoneStaysAfterItsValueIsRemoved() throws {
+        configure { $0.deleteRetentionMs = 1000 }
+        let follower = try LogHarness(disk, "/t-1", configuration: harness.configuration)
+        for replica in [harness, follower] { try replica.append([Keyed("a", "1")]) }
+        try harness.append([Keyed("a", nil)])
+        try harness.roll()
+        try harness.compact()
+        follower.now.timestamp += 5000
+        try follower.append(harness.bytes(from: 1, maximumBytes: 1), origin: .replication)
+        func offsetsAfterCompaction(waitingMs: Int64) throws -> [Int64] {
+            follower.now.timestamp += waitingMs
+            try follower.roll()
+            try follower.compact()
+            return try follower.records().map(\.offset)
+        }
+        #expect(try offsetsAfterCompaction(waitingMs: 0) == [1])
+        #expect(try offsetsAfterCompaction(waitingMs: 999) == [1])
+        #expect(try offsetsAfterCompaction(waitingMs: 1) == [])
+    }
+
     @Test(arguments: Compression.allCases) func aHorizonKeepsTheTimesOfItsBatch(compression: Compression) throws {
         let options = KeyedOptions(timestamp: 5000, compression: compression)
         try harness.append([Keyed("a", "1"), Keyed("b", nil), Keyed("c", "3")], options)
