@@ -475,7 +475,7 @@ let clientTargets: [Target] = [
         ], release: .speedInOtherPackages, settings: productSettings),
     library(
         "Client/MartletStreams",
-        ["CSQLite", "Clocks", "KafkaClientCore", "MartletAdmin", "MartletClient", "MartletCollections"],
+        ["CSQLite", "Clocks", "KafkaClientCore", "MartletAdmin", "MartletClient", "MartletCollections", "Records"],
         links: [":libsqlite3.a", "m"], release: .speedAcrossModules, settings: productSettings),
     tests("Client/MartletStreams", ["Bytes", "MartletAdmin", "MartletClient", "MartletTesting"]),
     library(

@@ -28,6 +28,7 @@ final class SQLiteConnection {
     private static var copyValue: sqlite3_destructor_type { unsafeBitCast(-1, to: sqlite3_destructor_type.self) }
 
     private let path: String
+    private let checksums = PageChecksums()
     private var handle: OpaquePointer?
     /// By the address of their text.
     private var statements: [UnsafePointer<UInt8>: OpaquePointer] = [:]
@@ -35,6 +36,7 @@ final class SQLiteConnection {
     init(path: String) throws(StreamsError) {
         self.path = path
         try check(sqlite3_open_v2(path, &handle, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, nil))
+        try check(checksums.install(in: handle))
     }
 
     deinit { close() }
