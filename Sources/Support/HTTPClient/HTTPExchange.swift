@@ -21,8 +21,7 @@ public struct HTTPClientRequest: Sendable {
     /// before the response begins. A request that must not be repeated gets a new connection.
     public var isRepeatable = true
     public var tls = TLSFiles()
-    /// Certificates in PEM by which the server is checked, in place of the file `tls.authorities`. Unlike with that
-    /// file, the system's folder of authorities may still count too.
+    /// Certificates in PEM by which the server is checked, in place of the file `tls.authorities`.
     public var authorities: String?
     /// How many bytes of the response are kept at a time.
     public var largestBody = 256 << 20

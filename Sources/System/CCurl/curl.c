@@ -155,12 +155,14 @@ static bool allow_only_http(martlet_curl_request *request) {
 #pragma GCC diagnostic pop
 }
 
+/* Debian's library has a default folder of authorities, which would count beside the given ones. */
+static bool distrust_system(martlet_curl_request *request) { return SET(CURLOPT_CAPATH, (const char *)NULL); }
+
 /* From version 7.87 on, the library keeps a file's authorities for a day, and would not notice that it was renewed. */
 static bool trust_only(martlet_curl_request *request, const char *authorities) {
     /* Earlier versions refuse this option, and have no such cache. */
     (void)SET(CURLOPT_CA_CACHE_TIMEOUT, 0L);
-    /* Debian's library also has a default folder of authorities, which would count beside the file. */
-    return SET(CURLOPT_CAINFO, authorities) && SET(CURLOPT_CAPATH, (const char *)NULL);
+    return SET(CURLOPT_CAINFO, authorities) && distrust_system(request);
 }
 
 static bool prepare_lookups(martlet_curl_request *request, const martlet_curl_settings *settings) {
@@ -193,7 +195,7 @@ static bool prepare(martlet_curl_request *request, const martlet_curl_settings *
         (!settings->method || SET(CURLOPT_CUSTOMREQUEST, settings->method)) &&
         (!settings->needs_new_connection || SET(CURLOPT_FRESH_CONNECT, 1L)) &&
         (!settings->authorities || trust_only(request, settings->authorities)) &&
-        (!text || SET(CURLOPT_CAINFO_BLOB, &authorities)) &&
+        (!text || (SET(CURLOPT_CAINFO_BLOB, &authorities) && distrust_system(request))) &&
         (!settings->certificate || SET(CURLOPT_SSLCERT, settings->certificate)) &&
         (!settings->key || SET(CURLOPT_SSLKEY, settings->key));
 }

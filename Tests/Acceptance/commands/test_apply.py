@@ -210,6 +210,13 @@ def test_a_bad_file_is_refused_before_a_broker_is_asked(text, words):
 
 
 @pytest.mark.martlet
+def test_a_rule_that_is_cut_off_grants_nothing():
+    whole = "acls:\n- principal: eve\n  role: reader\n  topics: orders-public\n"
+    refused = martlet("apply", "-", "--bootstrap", "127.0.0.1:1", input=whole.removesuffix("-public\n"), status=2)
+    assert "may have been cut off" in refused.stderr
+
+
+@pytest.mark.martlet
 @pytest.mark.parametrize("victim", ["broker", "command"])
 def test_a_run_that_ends_halfway_says_what_it_has_done(broker, tmp_path, victim):
     users = [f"user{number:03}" for number in range(400)]

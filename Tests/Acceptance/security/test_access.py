@@ -101,6 +101,7 @@ def test_a_grant_is_revoked_however_its_host_is_spelled(broker):
 def test_revoking_a_denial_that_never_matched_keeps_its_replacement(broker):
     store_rules(broker, ["::ffff:10.0.0.7", "10.0.0.7"], "deny")
     call(broker, "acl revoke --deny bob reader t --host ::ffff:10.0.0.7")
+    assert run(broker, "acl revoke --deny bob reader t --host ::ffff:10.0.0.7").returncode == 1
     assert json.loads(call(broker, "acl list bob --json"))["host"] == "10.0.0.7"
 
 

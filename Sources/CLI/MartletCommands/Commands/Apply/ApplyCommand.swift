@@ -42,7 +42,7 @@ struct ApplyCommand: ParsableCommand {
     }
 
     func run() throws {
-        let input = try ApplyInput(path: file, mustEndProperly: prune || !allow.isEmpty)
+        let input = try ApplyInput(path: file, mayRemove: prune || !allow.isEmpty)
         let registryClient = input.declarations.schemas.isEmpty ? nil : try registry.client(connection)
         let subjects = try registryClient?.readSubjects(of: input) ?? [:]
         try ClusterSession.run(connection) { session in

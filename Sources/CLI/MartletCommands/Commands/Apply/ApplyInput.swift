@@ -21,13 +21,14 @@ struct ApplyInput {
 
     /// - Parameter path: `-` for standard input.
     /// - Throws: a `ValidationError` that names the line.
-    init(path: String, mustEndProperly: Bool) throws {
+    init(path: String, mayRemove: Bool) throws {
         self.path = path
         do {
             let limit = YAMLNode.maximumBytes
             let bytes = try path == "-" ? readStandardInput(limit: limit) : readBytes(path, limit: limit)
             declarations = try Declarations(parsing: bytes)
-            if mustEndProperly, !Declarations.endsProperly(bytes) {
+            // A rule that is cut off may grant access to another topic.
+            if mayRemove || !declarations.acls.isEmpty, !Declarations.endsProperly(bytes) {
                 let lastLine = bytes.count { $0 == UInt8(ascii: "\n") } + 1
                 throw YAMLError(line: lastLine, "the last line has no line break, so the file may have been cut off")
             }
