@@ -13,6 +13,7 @@ import gssapi
 import pytest
 
 from testkit import sasl
+from testkit.clocks import shifted_clock
 from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_until
 
@@ -89,10 +90,7 @@ class KDC:
         self.stack.close()
 
     def clock_variables(self):
-        """The program faketime would be the KDC's parent, so only its library is used."""
-        if not self.clock:
-            return {}
-        return {"LD_PRELOAD": self.run("faketime", "now", "printenv", "LD_PRELOAD").strip(), "FAKETIME": self.clock}
+        return shifted_clock(self.clock) if self.clock else {}
 
     def is_listening(self):
         with socket.socket() as probe:

@@ -27,6 +27,8 @@ public struct HealthReport: Sendable, Equatable {
     /// The median time of the last probes; nil if there were none lately.
     public var syncTime: Interval?
     public var accusations: [Accusation]
+    /// The broker's wall clock; nil for a version that does not tell it.
+    public var time: WallTime?
 
     public init(
         shardStall: Interval = .zero, diskStall: Interval = .zero, syncTime: Interval? = nil,

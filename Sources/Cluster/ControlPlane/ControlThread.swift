@@ -47,6 +47,7 @@ package final class ControlThread {
     private init(loop: EventLoop, context: BrokerContext, metadata: MetadataOpening.Opened) {
         self.loop = loop
         self.context = context
+        loop.referenceClock = context.status.health.referenceClock
         proposals = metadata.proposals
         let controllerEvents = ControllerEventManager(
             context: context, proposals: proposals, publisher: publisher, loop: loop)

@@ -127,12 +127,18 @@ public final class EventLoop {
     // MARK: - Time
 
     private var expiryClock: ExpiryClock
+    /// Set on each loop of a broker that deletes things by their age.
+    public var referenceClock: ReferenceClock?
 
-    /// By how much the wall clock has jumped within the last day, forward if positive.
-    public var clockJump: Interval { expiryClock.jump(wall: wallTime, monotonic: now) }
+    /// By how much the wall clock has jumped within the last day, forward if positive, or is ahead of `referenceClock`.
+    public var clockError: Interval {
+        let jump = expiryClock.jump(wall: wallTime, monotonic: now)
+        guard let lead = referenceClock?.lead(of: wallTime, at: now) else { return jump }
+        return max(jump, lead)
+    }
 
     /// The time for deciding what is old enough to be deleted: see `ExpiryClock`.
-    public var expiryTime: WallTime { wallTime - max(clockJump, .zero) }
+    public var expiryTime: WallTime { wallTime - max(clockError, .zero) }
 
     /// The wall clock, read at most once a tick.
     public var wallTime: WallTime {

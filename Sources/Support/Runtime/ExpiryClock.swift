@@ -3,7 +3,7 @@
 /// A clock that is wrong by a month for a few seconds would otherwise have retention delete every record.
 public struct ExpiryClock: Sendable {
     /// A smaller change between two readings is a correction, and counts at once.
-    private static let tolerance = Interval.seconds(60)
+    static let tolerance = Interval.seconds(60)
     private static let probation = Interval.seconds(86_400)
 
     /// The last readings of both clocks that were accepted.

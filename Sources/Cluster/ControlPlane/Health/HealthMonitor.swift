@@ -109,6 +109,7 @@ final class HealthMonitor {
     private func assess() {
         let image = image()
         let observations = peers.observations
+        health.referenceClock.update(with: observations.compactMap { $0.report?.time }, at: loop.now)
         let accusations = detector.examine(observations, own: ownMeasurements, now: loop.now)
         policy.observe(observations, own: accusations, image: image, now: loop.now)
         health.assessment.set(

@@ -13,6 +13,7 @@ extension HealthReport {
             diskStall: .milliseconds(message.directories.map(\.stallMs).max() ?? 0),
             syncTime: syncTimeMs.map { .milliseconds($0) }, accusations: message.accusations.compactMap(Accusation.init)
         )
+        if message.timestamp >= 0 { time = WallTime(timestamp: message.timestamp) }
     }
 }
 

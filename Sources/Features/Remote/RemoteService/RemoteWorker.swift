@@ -79,6 +79,7 @@ final class RemoteWorker {
         self.shards = ShardChannel(loop: loop, shards: shards, partitions: context.partitions)
         url = setup.settings.url
         store = try setup.openStore(loop)
+        loop.referenceClock = context.status.health.referenceClock
         bucket = Bucket(store, environment: EventLoopEnvironment(loop))
         links = BrokerLinks(context: context, shards: self.shards, loop: loop)
         replicaReads = ReplicaReads(context: context, shards: self.shards, loop: loop)

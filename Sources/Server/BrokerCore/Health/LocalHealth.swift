@@ -37,6 +37,7 @@ package final class LocalHealth: Sendable {
     package let probes: [DiskProbe]
     /// Set only in a cluster.
     package let assessment = PublishedValue<Assessment>()
+    package let referenceClock = ReferenceClock()
     private let hasWritten = Atomic(false)
 
     package init(shardCount: Int, probes: [DiskProbe]) {
@@ -63,6 +64,7 @@ package final class LocalHealth: Sendable {
         var report = DescribeQuorumResponse.BrokerHealth(
             nodeId: nodeID.rawValue, shardStallMs: shardStall(at: now).milliseconds,
             directories: probes.map { .init(path: $0.path, stallMs: $0.stopwatch.elapsed(at: now).milliseconds) })
+        report.timestamp = WallTime.current().timestamp
         guard let assessment = assessment.current, now - assessment.time < LocalHealth.assessmentLifetime else {
             return report
         }

@@ -7,7 +7,7 @@ extension EventLoop {
         let log = Logger(label: "broker")
         var hasJumped = false
         self.repeat(every: .seconds(1)) { [unowned self] in
-            let jump = clockJump
+            let jump = clockError
             let isOff = jump != .zero
             guard isOff != hasJumped else { return }
             hasJumped = isOff
@@ -17,8 +17,8 @@ extension EventLoop {
             }
             log.warning(
                 jump > .zero
-                    ? "the clock has jumped forward: nothing expires sooner for it, "
-                        + "until a day has passed or the broker restarts"
+                    ? "the clock has jumped forward, or is ahead of the other brokers: "
+                        + "for now, nothing expires sooner for it"
                     : "the clock has jumped back: records may be refused for timestamps that seem to lie in the future",
                 metadata: ["seconds": .init(jump.milliseconds / 1_000)])
         }

@@ -34,6 +34,7 @@ package final class BrokerShard {
         services: [StartedService]
     ) {
         let configuration = context.configuration
+        loop.referenceClock = context.status.health.referenceClock
         mesh = ShardMesh(index: index, loop: loop)
         view = ClusterView(context)
         environment = SessionEnvironment(

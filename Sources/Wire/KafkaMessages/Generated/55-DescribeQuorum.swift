@@ -400,6 +400,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
         public var shardStallMs: Int64 = 0
         public var directories: [DirectoryHealth] = []
         public var accusations: [Accusation] = []
+        public var timestamp: Int64 = -1
 
         public init() {}
 
@@ -408,11 +409,13 @@ public struct DescribeQuorumResponse: KafkaResponse {
             shardStallMs: Int64 = 0,
             directories: [DirectoryHealth] = [],
             accusations: [Accusation] = [],
+            timestamp: Int64 = -1,
         ) {
             self.nodeId = nodeId
             self.shardStallMs = shardStallMs
             self.directories = directories
             self.accusations = accusations
+            self.timestamp = timestamp
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -420,7 +423,13 @@ public struct DescribeQuorumResponse: KafkaResponse {
             shardStallMs = try cursor.int64()
             directories = try cursor.array(compact: true, version: version)
             accusations = try cursor.array(compact: true, version: version)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: timestamp = try field.int64()
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
@@ -428,7 +437,13 @@ public struct DescribeQuorumResponse: KafkaResponse {
             writer.write(shardStallMs)
             try writer.writeArray(directories, compact: true, version: version)
             try writer.writeArray(accusations, compact: true, version: version)
-            writer.writeUnsignedVarint(0)
+            let hasTimestamp = timestamp != -1
+            writer.writeTagCount(hasTimestamp)
+            if hasTimestamp {
+                let start = writer.beginTaggedField(10000)
+                writer.write(timestamp)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { 15 }

@@ -20,6 +20,20 @@ import Testing
         #expect(jumps([(1, error), (2, 0), (2 * Self.day, error)]) == [error, 0, error])
     }
 
+    @Test func aClockIsAheadOnlyIfItIsAheadOfTwoOthers() {
+        let reference = ReferenceClock()
+        let today = WallTime(timestamp: 100 * Self.day)
+        let tomorrow = WallTime(timestamp: 101 * Self.day)
+        reference.update(with: [today], at: .zero)
+        #expect(reference.lead(of: tomorrow, at: .zero) == nil)
+        reference.update(with: [today, tomorrow], at: .zero)
+        #expect(reference.lead(of: tomorrow, at: .zero) == nil)
+        reference.update(with: [today, today], at: .zero)
+        reference.update(with: [], at: .zero)
+        #expect(reference.lead(of: tomorrow, at: .zero)?.milliseconds == Self.day)
+        #expect(reference.lead(of: tomorrow, at: MonotonicTime(milliseconds: Self.day)) == nil)
+    }
+
     @Test func aJumpThatLastsIsBelievedAfterADay() {
         #expect(jumps([(1, 70_000), (Self.day, 70_000), (Self.day + 1, 70_000)]) == [70_000, 70_000, 0])
     }

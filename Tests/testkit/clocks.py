@@ -1,0 +1,12 @@
+"""Wrong clocks for the processes of a test."""
+
+import subprocess
+
+
+def shifted_clock(shift):
+    """Environment variables that shift a process's wall clock, for example by `+10m`.
+
+    The program faketime would be the process's parent, so only its library is used.
+    """
+    library = subprocess.check_output(["faketime", "-m", "now", "printenv", "LD_PRELOAD"], text=True).strip()
+    return {"LD_PRELOAD": library, "FAKETIME": shift, "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1"}
