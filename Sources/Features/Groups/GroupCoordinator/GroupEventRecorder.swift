@@ -58,6 +58,14 @@ final class GroupEventRecorder {
         notify(event, of: name)
     }
 
+    /// Drops the history of each group that is gone, when its newest event is older than the retention of offsets.
+    /// Otherwise short-lived groups would fill the limit of the histories, and push out those of the groups that last.
+    func expireHistories(at now: WallTime) {
+        histories.removeAll { [store] name, lastTime in
+            store.groups[name] == nil && now.ageMs(of: lastTime) >= store.rules.offsetRetention
+        }
+    }
+
     private func notify(_ event: GroupEvent, of name: Name) {
         guard let observer else { return }
         let cause = event.kind == .rebalanceEnded ? histories.lastReason(for: .rebalanceStarted, of: name) : nil

@@ -173,6 +173,9 @@ private struct GroupEvents {
 
     func lastReason(for kind: GroupEvent.Kind) -> String? { events.last { $0.kind == kind }?.reason }
 
+    /// When the newest event happened, in milliseconds since 1970.
+    var lastTime: Int64 { max(events.last?.time ?? 0, refusals.last?.event.time ?? 0) }
+
     /// All events, ordered by the time at which they happened last.
     var ordered: [GroupEvent] {
         var ordered: [GroupEvent] = []
@@ -215,6 +218,19 @@ struct GroupHistories {
     /// The reason of the group's last event of a kind.
     func lastReason(for kind: GroupEvent.Kind, of group: Name) -> String? {
         histories[group]?.lastReason(for: kind)
+    }
+
+    /// - Parameter isExpired: gets a group, and the time of its newest event in milliseconds since 1970.
+    mutating func removeAll(where isExpired: (_ group: Name, _ lastTime: Int64) -> Bool) {
+        var kept: Deque<Name> = []
+        for group in order {
+            if let lastTime = histories[group]?.lastTime, isExpired(group, lastTime) {
+                forget(group)
+            } else {
+                kept.append(group)
+            }
+        }
+        order = kept
     }
 
     private mutating func change(_ group: Name, _ change: (inout GroupEvents) -> Void) {

@@ -32,6 +32,23 @@ struct GroupHistoryTests {
         #expect(histories.events(of: "group-499").count == 64)
     }
 
+    @Test func onlyTheHistoryOfAGroupThatIsGoneExpires() throws {
+        var rules = GroupRules()
+        rules.offsetRetention = 10_000
+        rules.offsetExpiryInterval = 1_000
+        let bench = GroupBench(rules: rules)
+        try bench.create("orders", partitions: 1)
+        let client = ConsumerClient(bench, "first")
+        try client.send(client.joinRequest(["orders"]))
+        try bench.pass(20_000)
+        #expect(try bench.events("g").first?.kind == .joined)
+        _ = try client.leave()
+        try bench.pass(5_000)
+        #expect(try bench.explain("g")?.state == "Dead")
+        try bench.pass(20_000)
+        #expect(try bench.explain("g") == nil)
+    }
+
     // MARK: Refusals
 
     private func refusal(_ number: Int, client: Name = "app", instance: Name? = nil) -> GroupEvent {
