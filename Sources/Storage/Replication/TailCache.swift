@@ -26,17 +26,17 @@ public final class TailCache {
     fileprivate func hit() { hits += 1 }
 
     fileprivate func kept(_ group: TailGroup, by tail: Tail) {
-        byteCount += group.buffer.count
+        byteCount += group.cost
         order.append(tail)
         while byteCount > capacity, let oldest = order.popFirst() { dropFirst(of: oldest) }
     }
 
     private func dropFirst(of tail: Tail) {
-        if let group = tail.dropFirst() { byteCount -= group.buffer.count } else { clearedCount -= 1 }
+        if let group = tail.dropFirst() { byteCount -= group.cost } else { clearedCount -= 1 }
     }
 
     fileprivate func cleared(_ groups: Deque<TailGroup>) {
-        byteCount -= groups.reduce(0) { $0 + $1.buffer.count }
+        byteCount -= groups.reduce(0) { $0 + $1.cost }
         clearedCount += groups.count
         guard clearedCount > 64, clearedCount > order.count / 2 else { return }
         var kept: Deque<Tail> = []
@@ -153,8 +153,14 @@ extension TailRead {
 
 /// The batches of one write.
 private struct TailGroup {
+    /// The bytes of the buffer's object and of the entries in the two queues. They exceed those of a small batch.
+    private static let overhead = 128
+
     let buffer: Buffer
     let offsets: Range<Int64>
+
+    /// The approximate size in memory, in bytes.
+    var cost: Int { buffer.count + TailGroup.overhead }
 
     init(buffer: Buffer, end: Int64) {
         self.buffer = buffer

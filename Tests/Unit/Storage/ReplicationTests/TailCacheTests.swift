@@ -128,6 +128,18 @@ struct TailCacheTests {
         #expect(offsets(second.read(from: end, maximumBytes: 0, upTo: end + 1, atLeastOneBatch: true)) == [end...end])
     }
 
+    @Test func smallWritesCountWithTheirOverhead() {
+        let tail = cache.makeTail()
+        let end = Int64(cache.capacity / write([1], at: 0).buffer.count)
+        for offset in 0..<end {
+            let batch = write([1], at: offset)
+            tail.visited()
+            tail.written(batch.offsets, in: [batch.buffer])
+        }
+        #expect(tail.read(from: end / 2, maximumBytes: 0, upTo: end, atLeastOneBatch: true) == nil)
+        #expect(tail.read(from: end - 100, maximumBytes: 0, upTo: end, atLeastOneBatch: true) != nil)
+    }
+
     /// A partition that keeps and clears for ever must not fill the order of what is to go next.
     @Test func clearedTailsLeaveNothingBehind() {
         let (idle, busy) = (cache.makeTail(), cache.makeTail())
