@@ -93,6 +93,13 @@ public struct RecordBatchHeader: Equatable, Sendable {
         (sequence &+ delta) & Int32.max
     }
 
+    /// Whether a producer has used `sequence` before `other`. Sequences wrap, so the shorter distance between the two
+    /// decides (RFC 1982).
+    public static func sequence(_ sequence: Int32, precedes other: Int32) -> Bool {
+        let distance = (other &- sequence) & Int32.max
+        return distance > 0 && distance <= Int32.max / 2
+    }
+
     /// The time from which compaction may drop the batch's tombstones, in milliseconds since 1970.
     @inlinable public var deleteHorizon: Int64? { attributes.hasDeleteHorizon ? baseTimestamp : nil }
 

@@ -47,6 +47,14 @@ def test_when_the_topic_or_the_partition_was_not_known(make_broker):
             check_order(peer, partition)
 
 
+def test_when_the_sequence_wraps_behind_the_refused_batch(broker):
+    last = 2**31 - 1
+    peer = Peer(broker)
+    assert [send(peer, last), send(peer, 0)] == [UNKNOWN_TOPIC_OR_PARTITION] * 2
+    call(broker, "topic", "create", "t")
+    assert [send(peer, 0), send(peer, last), send(peer, 0)] == [NOT_ENOUGH_REPLICAS, 0, 0]
+
+
 def test_a_gap_that_the_broker_has_not_caused_is_out_of_order(broker):
     call(broker, "topic", "create", "t")
     peer = Peer(broker)

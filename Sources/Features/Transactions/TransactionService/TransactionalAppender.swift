@@ -35,7 +35,7 @@ final class TransactionalAppender {
     private let host: PartitionHost
     private let groups: CoordinatorRegistry<GroupMachine>
     private let peers: Peers<TransactionalAppender>
-    /// The lowest sequence that a producer unknown to the log has to send again. See `highestFirstSequence`.
+    /// The first sequence that a producer unknown to the log has to send again. See `overtakesFirstBatch`.
     private var awaitedSequences = RecentlyUsed<PartitionProducer, Int32>(capacity: 49_152)
 
     init(
@@ -103,34 +103,35 @@ final class TransactionalAppender {
     ) -> ProducedPartition {
         let key = PartitionProducer(batch.claim.producer, in: hosted)
         let isNewProducer = hosted.log.producer(batch.claim.producer.id) == nil
-        let highestSequence = isNewProducer ? highestFirstSequence(of: key, version: batch.claim.version) : .max
+        let isOvertaking = isNewProducer && overtakesFirstBatch(batch, of: key)
         var outcome = ProducedPartition(index: hosted.id.partition)
         if admission != .admitted {
             outcome.refuse(admission, version: batch.options.version)
-        } else if batch.sequence > highestSequence {
+        } else if isOvertaking {
             outcome.error = .outOfOrderSequenceNumber
             outcome.logStartOffset = hosted.log.logStartOffset
         } else {
             outcome = hosted.appender.append(parcel, batch.options)
         }
         if isNewProducer, batch.claim.version == .one {
-            if outcome.error.isRetriable { awaitedSequences.set(key, min(batch.sequence, highestSequence)) }
+            if outcome.error.isRetriable, !isOvertaking { awaitedSequences.set(key, batch.sequence) }
             if outcome.error == .none { awaitedSequences.remove(key) }
         }
         return outcome
     }
 
-    /// The highest sequence with which a producer that the log does not know may begin.
+    /// Whether a producer that the log does not know has to begin with an earlier batch than this one.
     ///
     /// The log itself accepts any sequence from such a producer, which could lose a batch:
     ///
     /// 1. The verification of the batch with sequence 0 fails with an error after which the client retries.
     /// 2. The batch with sequence 5 was in flight already. It is verified and appended.
     /// 3. The first batch can no longer be appended, and its client takes it for a duplicate.
-    private func highestFirstSequence(of key: PartitionProducer, version: TransactionVersion) -> Int32 {
+    private func overtakesFirstBatch(_ batch: Batch, of key: PartitionProducer) -> Bool {
         // With version 2, each transaction has a new epoch, whose sequences begin at 0.
-        if version == .two { return 0 }
-        return awaitedSequences.use(key) ?? .max
+        if batch.claim.version == .two { return batch.sequence > 0 }
+        guard let awaited = awaitedSequences.use(key) else { return false }
+        return RecordBatchHeader.sequence(awaited, precedes: batch.sequence)
     }
 
     // MARK: Offsets

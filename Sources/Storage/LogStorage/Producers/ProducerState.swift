@@ -65,7 +65,8 @@ struct ProducerState: Sendable {
     /// 3. The retry of 0 is out of order for good.
     func overtakesRevertedBatch(_ header: RecordBatchHeader) -> Bool {
         guard let entry = revertedEntries[header.producerId], let reverted = entry.batches.last else { return false }
-        return header.producerEpoch == entry.epoch && header.baseSequence > reverted.firstSequence
+        return header.producerEpoch == entry.epoch
+            && RecordBatchHeader.sequence(reverted.firstSequence, precedes: header.baseSequence)
     }
 
     /// Notes a batch whose offsets are assigned. Returns the transaction that ended, if the batch is a marker.

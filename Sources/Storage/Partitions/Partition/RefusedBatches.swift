@@ -40,9 +40,13 @@ public final class RefusedBatches {
     }
 
     private struct Refusal {
-        let lowestSequence: Int32
-        /// How many batches with higher sequences have arrived since.
+        let firstSequence: Int32
+        /// How many batches with later sequences have arrived since.
         var laterBatchCount = 0
+
+        func precedes(_ header: RecordBatchHeader) -> Bool {
+            RecordBatchHeader.sequence(firstSequence, precedes: header.baseSequence)
+        }
     }
 
     /// A producer has at most five batches in flight. One that sends far more has given the refused batch up, or has
@@ -68,16 +72,19 @@ public final class RefusedBatches {
         guard let header = try? RecordBatchHeader(UnsafeRawBufferPointer(records)), header.hasProducerId else { return }
         let key = Self.key(of: header, topic: topic, partition: partition)
         let earlier = remove(key)
-        let sequence = min(header.baseSequence, earlier?.lowestSequence ?? .max)
-        insert(Refusal(lowestSequence: sequence), for: key)
+        if let earlier, earlier.precedes(header) {
+            insert(Refusal(firstSequence: earlier.firstSequence), for: key)
+        } else {
+            insert(Refusal(firstSequence: header.baseSequence), for: key)
+        }
     }
 
-    /// Finds the refusal of a batch that has the producer of `header` and a lower sequence.
+    /// Finds the refusal of a batch that has the producer of `header` and an earlier sequence.
     public func refusal(before header: RecordBatchHeader, topic: Topic, partition: Int32) -> Key? {
         guard header.hasProducerId else { return nil }
         let key = Self.key(of: header, topic: topic, partition: partition)
         guard let refusal = current[key] ?? previous[key] else { return nil }
-        return refusal.lowestSequence < header.baseSequence ? key : nil
+        return refusal.precedes(header) ? key : nil
     }
 
     /// Counts a batch that has arrived behind a refused one, and forgets the refusal at `maximumLaterBatches`.

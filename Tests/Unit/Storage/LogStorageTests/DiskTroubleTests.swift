@@ -42,10 +42,10 @@ struct DiskTroubleTests {
         withExtendedLifetime(batches) {}
     }
 
-    @Test(arguments: [0, 40] as [Int32])
+    @Test(arguments: [0, 40, .max - 1] as [Int32])
     func noBatchOvertakesAProducersRevertedFirstOne(firstSequence: Int32) throws {
         let first = Batch(count: 2, producer: (1, 0, firstSequence))
-        let second = Batch(count: 2, producer: (1, 0, firstSequence + 2))
+        let second = Batch(count: 2, producer: (1, 0, RecordBatchHeader.sequence(firstSequence, after: 2)))
         disk.withFaults { $0.script(.write, on: ".log", .full) }
         #expect(throws: FileError.self) { try harness.append(first) }
         #expect(try harness.append(second).error == .outOfOrderSequence)

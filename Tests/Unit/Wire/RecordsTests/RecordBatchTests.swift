@@ -45,6 +45,13 @@ import Testing
         #expect(RecordBatchHeader.sequence(5, after: 3) == 8)
     }
 
+    @Test(arguments: [0, 40, .max - 1, .max] as [Int32]) func sequencesKeepTheirOrderWhenTheyWrap(first: Int32) {
+        let second = RecordBatchHeader.sequence(first, after: 2)
+        #expect(RecordBatchHeader.sequence(first, precedes: second))
+        #expect(!RecordBatchHeader.sequence(second, precedes: first))
+        #expect(!RecordBatchHeader.sequence(first, precedes: first))
+    }
+
     @Test func attributeBits() {
         var attributes = BatchAttributes(compression: .zstd, isTransactional: true)
         #expect(attributes.rawValue == 0x14)
