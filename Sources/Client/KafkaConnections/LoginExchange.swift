@@ -15,7 +15,7 @@ struct LoginExchange: Sendable {
 
     /// Of both requests. Every broker from Kafka 2.2 on has it.
     private static let version: Int16 = 1
-    /// Responses to earlier requests may still arrive during a re-authentication. Their ids count from 0.
+    /// Responses to earlier requests may still arrive during a re-authentication. Their ids are never negative.
     private static let correlationId: Int32 = -1
 
     private var client: any SaslClientExchange

@@ -48,7 +48,8 @@ struct RequestChannel {
     private var waiting = Deque<OutgoingRequest>()
     private var withoutResponse: [OutgoingRequest] = []
     private var insertions: [OutgoingRequest.Insertion] = []
-    private var nextCorrelationId: Int32 = 0
+    /// That of the newest request. Ids wrap from 2³¹ − 1 to 0, because `LoginExchange` has a negative one.
+    var lastCorrelationId = Int32.max
 
     init(clientId: String, expecting expectedBroker: BrokerIdentity? = nil) {
         self.clientId = clientId
@@ -212,7 +213,7 @@ extension RequestChannel {
         _ cursor: inout ByteCursor, version: Int16, into writer: inout ByteWriter
     ) throws(DecodeError) -> Arrival {
         let header = try ResponseHeader(from: &cursor, headerVersion: 0)
-        guard header.correlationId == nextCorrelationId &- 1 else { return .violation("a response out of turn") }
+        guard header.correlationId == lastCorrelationId else { return .violation("a response out of turn") }
         // A broker that does not know the version says so in the format of version 0.
         var peek = cursor
         let isRefused = try peek.int16() == ErrorCode.unsupportedVersion.rawValue
@@ -265,9 +266,9 @@ extension RequestChannel {
     }
 
     private mutating func header(_ apiKey: ApiKey, _ version: Int16) -> RequestHeader {
-        defer { nextCorrelationId &+= 1 }
+        lastCorrelationId = lastCorrelationId == .max ? 0 : lastCorrelationId + 1
         return RequestHeader(
-            apiKey: apiKey, version: version, correlationId: nextCorrelationId, clientId: clientId)
+            apiKey: apiKey, version: version, correlationId: lastCorrelationId, clientId: clientId)
     }
 
     private func beginFrame(_ writer: inout ByteWriter) -> Int {

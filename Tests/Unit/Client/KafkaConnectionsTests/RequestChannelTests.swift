@@ -127,6 +127,21 @@ struct RequestChannelTests {
         #expect(channel.load == 0)
     }
 
+    @Test func correlationIdsWrapToZero() throws {
+        var channel = RequestChannel(clientId: "me")
+        channel.lastCorrelationId = .max - 1
+        var writer = ByteWriter()
+        let refusal = channel.send(request("wrapped"), into: &writer)
+        #expect(refusal == nil)
+        channel.opened(into: &writer)
+        let agreement = try versions(.max, RequestChannel.firstApiVersionsVersion, metadata: 1...7)
+        #expect(receive(agreement, &channel, &writer) == "negotiated")
+        let sent = try headers(writer)
+        #expect(sent.map(\.correlationId) == [Int32.max, 0])
+        let metadata = try response(0, headerVersion: 0) { try MetadataResponse().encode(into: &$0, version: 7) }
+        #expect(receive(metadata, &channel, &writer) == "response")
+    }
+
     @Test func nothingIsSentToAnotherBrokerThanTheExpectedOne() throws {
         var channel = RequestChannel(clientId: "me", expecting: BrokerIdentity(clusterID: "c", nodeID: 7))
         var writer = ByteWriter()
