@@ -130,11 +130,3 @@ public enum ShareAcquireMode: Int8, Sendable {
     case batchOptimized = 0
     case recordLimit = 1
 }
-
-/// The epochs of a share session that have a special meaning.
-public enum ShareSessionEpoch {
-    /// Opens a session.
-    public static let initial: Int32 = 0
-    /// Closes the session.
-    public static let final: Int32 = -1
-}

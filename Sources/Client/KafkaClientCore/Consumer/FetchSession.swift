@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletKafkaProtocol
 
 /// A consumer's fetch session at one broker (KIP-227). It does no I/O.
 ///
@@ -53,7 +54,7 @@ struct FetchSession {
     /// - Parameter sessionID: of the response. It is 0 if the broker has opened no session, or has closed this one.
     mutating func succeeded(sessionID: Int32) {
         id = sessionID
-        epoch = sessionID == 0 ? 0 : epoch == .max ? 1 : epoch + 1
+        epoch = sessionID == 0 ? 0 : SessionEpoch.next(after: epoch)
     }
 
     /// The id is kept, since a full request with it frees the broker's slot.

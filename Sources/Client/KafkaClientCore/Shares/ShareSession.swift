@@ -11,7 +11,7 @@ final class ShareSession {
     private let node: Int32
     private var backoff: Backoff
     private var number = 0
-    private var epoch = ShareSessionEpoch.initial
+    private var epoch = SessionEpoch.initial
     private var partitions: Set<TopicIDPartition> = []
     private var held: [TopicIDPartition: Set<Int64>] = [:]
     private var unsent = Acknowledgements()
@@ -57,7 +57,7 @@ final class ShareSession {
 
     func step(fetching wanted: Set<TopicIDPartition>, _ consumer: ShareConsumer) {
         guard !isBusy else { return }
-        if epoch == ShareSessionEpoch.initial, let closed = onClose.take() { return closed() }
+        if epoch == SessionEpoch.initial, let closed = onClose.take() { return closed() }
         guard onClose != nil || !wanted.isEmpty || !unsent.isEmpty else { return }
         isBusy = true
         sent = unsent
@@ -75,7 +75,7 @@ final class ShareSession {
     private func acknowledge(_ consumer: ShareConsumer) {
         var request = ShareAcknowledgeRequest(group: consumer.member.group, member: consumer.member.id, sent)
         let isLast = onClose != nil && !sent.hasRenewal
-        request.shareSessionEpoch = isLast ? ShareSessionEpoch.final : epoch
+        request.shareSessionEpoch = isLast ? SessionEpoch.final : epoch
         consumer.client.attempt(
             request, to: .node(node), route: route(consumer), timeout: consumer.client.configuration.requestTimeout,
             purpose: .fetch
@@ -160,7 +160,7 @@ final class ShareSession {
             code($0) == .none ? .success($0) : .failure(ClientError(code($0), doing: "reading in \(group)"))
         }) {
         case .success(let response):
-            epoch = epoch == .max ? 1 : epoch + 1
+            epoch = SessionEpoch.next(after: epoch)
             return response
         case .failure(let error):
             if !unsent.isEmpty || !sent.isEmpty {
@@ -186,7 +186,7 @@ final class ShareSession {
 
     private func restart() {
         number = number + 1
-        epoch = ShareSessionEpoch.initial
+        epoch = SessionEpoch.initial
         partitions = []
         held = [:]
         unsent = Acknowledgements()

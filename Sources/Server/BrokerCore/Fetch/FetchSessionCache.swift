@@ -73,7 +73,7 @@ struct FetchSessionCache {
         guard let session = sessions[sessionID] else { return .rejected(.fetchSessionIdNotFound) }
         guard session.nextEpoch == epoch else { return .rejected(.invalidFetchSessionEpoch) }
         guard session.usesTopicIDs == usesTopicIDs else { return .rejected(.fetchSessionTopicIdError) }
-        session.nextEpoch = epoch == Int32.max ? 1 : epoch + 1
+        session.nextEpoch = SessionEpoch.next(after: epoch)
         session.lastUsed = now
         return .incremental(session)
     }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletKafkaProtocol
 import MartletPartitions
 
 /// The follower's side of a fetch session (KIP-227): the leader remembers the partitions, and requests name only what
@@ -22,7 +23,7 @@ struct FetchSession {
             return
         }
         self.id = id
-        epoch = epoch == .max ? 1 : epoch + 1
+        epoch = SessionEpoch.next(after: epoch)
     }
 
     /// The next request opens another session.

@@ -7,6 +7,13 @@ struct FetchTests {
     private let id = UUID(high: 0x0102_0304_0506_0708, low: 0x090A_0B0C_0D0E_0F10)
     private let idBytes: [UInt8] = Array(1...16)
 
+    @Test("A session's epoch wraps without opening or closing the session")
+    func sessionEpochsWrap() {
+        #expect(SessionEpoch.next(after: SessionEpoch.initial) == 1)
+        #expect(SessionEpoch.next(after: .max - 1) == Int32.max)
+        #expect(SessionEpoch.next(after: .max) == 1)
+    }
+
     @Test("A consumer's request in the oldest version: what it lacks has its default")
     func oldestRequest() throws {
         let frame = wire(

@@ -1,6 +1,7 @@
 import MartletBrokerCore
 import MartletBytes
 import MartletKafkaMessages
+import MartletKafkaProtocol
 import MartletPartitions
 import MartletRuntime
 import MartletShareDelivery
@@ -32,8 +33,8 @@ struct ShareRequest {
     let partitions: [Partition]
     let fetch: Fetch?
 
-    var opensSession: Bool { sessionEpoch == ShareSessionEpoch.initial }
-    var closesSession: Bool { sessionEpoch == ShareSessionEpoch.final }
+    var opensSession: Bool { sessionEpoch == SessionEpoch.initial }
+    var closesSession: Bool { sessionEpoch == SessionEpoch.final }
 }
 
 extension RequestLimits {

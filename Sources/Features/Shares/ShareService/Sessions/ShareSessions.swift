@@ -177,7 +177,7 @@ final class ShareSessions {
         guard request.sessionEpoch == session.epoch || request.closesSession else {
             throw ShareError(.invalidShareSessionEpoch)
         }
-        session.epoch = session.epoch == .max ? 1 : session.epoch + 1
+        session.epoch = SessionEpoch.next(after: session.epoch)
         return session
     }
 
