@@ -39,17 +39,19 @@ extension Transaction {
                 guard state != .empty || timeoutMs != self.timeoutMs else { return .reply(.accepted(producer)) }
                 // The epoch is not raised again, but the request's timeout counts from now on.
                 let initialized = Transaction(
-                    producer: producer, previousProducerID: previousProducerID, previousEpoch: previousEpoch,
+                    producer: producer, previousProducer: previousProducer, previousEpoch: previousEpoch,
                     timeoutMs: timeoutMs, client: client)
                 return .accept(initialized)
             }
         }
         if state == .ongoing { return .change(to: fenced(at: now), .refused(.concurrentTransactions)) }
-        var next = Transaction(producer: producer, previousEpoch: expected?.epoch, timeoutMs: timeoutMs, client: client)
+        var next = Transaction(
+            producer: producer, previousProducer: previousProducer, previousEpoch: expected?.epoch,
+            timeoutMs: timeoutMs, client: client)
         if areEpochsExhausted {
             guard let unusedID else { return .reply(.needsProducerID) }
             next.producer = ProducerIDAndEpoch(id: unusedID, epoch: 0)
-            next.previousProducerID = producer.id
+            next.previousProducer = PreviousProducer(id: producer.id, firstEpochWithoutAbort: firstEpochWithoutAbort)
         } else if !PlantedBug.epochNotRaised.isOn {
             next.producer.epoch += 1
         }
@@ -113,6 +115,10 @@ extension Transaction {
     func resolve(in partition: TopicPartition, of writer: ProducerIDAndEpoch, at now: WallTime) -> Verdict {
         if state == .ongoing, writer == producer, partitions.contains(partition) {
             return .change(to: fenced(at: now), .refused(.producerFenced))
+        }
+        if let previousProducer, writer.id == previousProducer.id {
+            return previousProducer.hasCommitted(in: writer.epoch)
+                ? .reply(.accepted(producer)) : .refuse(.producerFenced)
         }
         guard writer.id == producer.id, let firstEpochWithoutAbort, writer.epoch >= firstEpochWithoutAbort else {
             return .refuse(.producerFenced)

@@ -50,6 +50,18 @@ public struct TransactionClient: Sendable, Equatable {
     }
 }
 
+/// A producer id whose epochs were used up. All its transactions have ended.
+struct PreviousProducer: Sendable, Equatable {
+    let id: Int64
+    /// From this epoch on, it has aborted no transaction; nil if that is not known.
+    let firstEpochWithoutAbort: Int16?
+
+    func hasCommitted(in epoch: Int16) -> Bool {
+        guard let firstEpochWithoutAbort else { return false }
+        return epoch >= firstEpochWithoutAbort
+    }
+}
+
 /// What a coordinator stores for one transactional id: its producer, and that producer's newest transaction.
 ///
 ///     empty ─ add ─▶ ongoing ─ prepare ─▶ prepareCommit, prepareAbort ─ complete ─▶ completeCommit, completeAbort
@@ -62,7 +74,7 @@ public struct Transaction: Sendable, Equatable {
     /// At most `lastEpoch` while the state is `ongoing`.
     public internal(set) var producer: ProducerIDAndEpoch
     /// The id that the producer had until its epochs were used up.
-    var previousProducerID: Int64?
+    var previousProducer: PreviousProducer?
     /// The id that the producer has once the transaction is complete. Only while the state is prepared.
     var nextProducerID: Int64?
     /// The epoch before the present one, unless another instance of the producer has taken over since (KIP-360).
@@ -84,6 +96,12 @@ public struct Transaction: Sendable, Equatable {
     /// The user against whose budget the id counts: the first one with a login who has changed it.
     var owner = StateOwner.anonymous
 
+    /// The producer's id, and the one that it had before, if any.
+    public var producerIDs: [Int64] {
+        guard let previousProducer else { return [producer.id] }
+        return [producer.id, previousProducer.id]
+    }
+
     var areEpochsExhausted: Bool { producer.epoch >= Transaction.lastEpoch }
 
     /// The producer id and epoch of the next transaction.
@@ -91,7 +109,7 @@ public struct Transaction: Sendable, Equatable {
 
     /// Whether the present producer has come from this one by one step.
     func follows(_ earlier: ProducerIDAndEpoch) -> Bool {
-        if producer.epoch == 0 { return earlier.id == previousProducerID && earlier.epoch == Transaction.lastEpoch }
+        if producer.epoch == 0 { return earlier.id == previousProducer?.id && earlier.epoch == Transaction.lastEpoch }
         return earlier.id == producer.id && earlier.epoch == producer.epoch - 1
     }
 
@@ -126,7 +144,7 @@ public struct Transaction: Sendable, Equatable {
         state = state == .prepareCommit ? .completeCommit : .completeAbort
         partitions = PartitionSet()
         if nextProducerID != nil {
-            previousProducerID = producer.id
+            previousProducer = PreviousProducer(id: producer.id, firstEpochWithoutAbort: firstEpochWithoutAbort)
             producer = nextProducer
             nextProducerID = nil
             firstEpochWithoutAbort = producer.epoch

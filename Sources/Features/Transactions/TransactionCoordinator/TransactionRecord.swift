@@ -35,7 +35,7 @@ public struct TransactionRecord: CoordinatorRecord {
 extension TransactionLogValue {
     fileprivate init(_ transaction: Transaction) {
         self.init(
-            producerId: transaction.producer.id, previousProducerId: transaction.previousProducerID ?? -1,
+            producerId: transaction.producer.id, previousProducerId: transaction.previousProducer?.id ?? -1,
             nextProducerId: transaction.nextProducerID ?? -1, producerEpoch: transaction.producer.epoch,
             transactionTimeoutMs: transaction.timeoutMs, transactionStatus: transaction.state.rawValue,
             lastProducerEpoch: transaction.previousEpoch ?? -1)
@@ -47,9 +47,19 @@ extension TransactionLogValue {
         transactionLastUpdateTimestampMs = transaction.updateTime
         clientTransactionVersion = transaction.version == .two ? 2 : 0
         firstEpochWithoutAbort = transaction.firstEpochWithoutAbort ?? -1
+        previousFirstEpochWithoutAbort = transaction.previousProducer?.firstEpochWithoutAbort ?? -1
         clientId = transaction.client.id
         clientHost = transaction.client.host
         owner = transaction.owner.fingerprint
+    }
+}
+
+extension PreviousProducer {
+    /// nil if the producer still has its first id.
+    fileprivate init?(_ value: TransactionLogValue) {
+        guard value.previousProducerId >= 0 else { return nil }
+        let epoch = value.previousFirstEpochWithoutAbort
+        self.init(id: value.previousProducerId, firstEpochWithoutAbort: epoch < 0 ? nil : epoch)
     }
 }
 
@@ -61,7 +71,7 @@ extension Transaction {
         else { return nil }
         self.init(
             producer: ProducerIDAndEpoch(id: value.producerId, epoch: value.producerEpoch),
-            previousProducerID: value.previousProducerId < 0 ? nil : value.previousProducerId,
+            previousProducer: PreviousProducer(value),
             nextProducerID: value.nextProducerId < 0 || !state.isPrepared ? nil : value.nextProducerId,
             previousEpoch: value.lastProducerEpoch < 0 ? nil : value.lastProducerEpoch,
             timeoutMs: value.transactionTimeoutMs,

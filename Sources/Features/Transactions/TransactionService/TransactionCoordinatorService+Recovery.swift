@@ -33,8 +33,10 @@ extension TransactionCoordinatorService {
         for (partition, coordinator) in host.coordinators.running {
             guard let transactions = coordinator.machine?.transactions else { continue }
             search.coordinators.append(partition)
-            for (id, transaction) in transactions where producerIDs.contains(transaction.producer.id) {
-                search.transactionalIDs[transaction.producer.id] = id
+            for (id, transaction) in transactions {
+                for producerID in transaction.producerIDs where producerIDs.contains(producerID) {
+                    search.transactionalIDs[producerID] = id
+                }
             }
         }
         return search

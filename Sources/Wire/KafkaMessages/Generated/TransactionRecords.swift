@@ -53,6 +53,7 @@ public struct TransactionLogValue: KafkaMessage {
     public var lastProducerEpoch: Int16 = -1
     public var firstEpochWithoutAbort: Int16 = -1
     public var owner: Int32 = 0
+    public var previousFirstEpochWithoutAbort: Int16 = -1
 
     public init() {}
 
@@ -73,6 +74,7 @@ public struct TransactionLogValue: KafkaMessage {
         lastProducerEpoch: Int16 = -1,
         firstEpochWithoutAbort: Int16 = -1,
         owner: Int32 = 0,
+        previousFirstEpochWithoutAbort: Int16 = -1,
     ) {
         self.producerId = producerId
         self.previousProducerId = previousProducerId
@@ -90,6 +92,7 @@ public struct TransactionLogValue: KafkaMessage {
         self.lastProducerEpoch = lastProducerEpoch
         self.firstEpochWithoutAbort = firstEpochWithoutAbort
         self.owner = owner
+        self.previousFirstEpochWithoutAbort = previousFirstEpochWithoutAbort
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -114,6 +117,7 @@ public struct TransactionLogValue: KafkaMessage {
                 case 10002: lastProducerEpoch = try field.int16()
                 case 10003: firstEpochWithoutAbort = try field.int16()
                 case 10004: owner = try field.int32()
+                case 10005: previousFirstEpochWithoutAbort = try field.int16()
                 default: return false
                 }
                 return true
@@ -145,7 +149,8 @@ public struct TransactionLogValue: KafkaMessage {
             let hasLastProducerEpoch = lastProducerEpoch != -1
             let hasFirstEpochWithoutAbort = firstEpochWithoutAbort != -1
             let hasOwner = owner != 0
-            writer.writeTagCount(hasPreviousProducerId, hasNextProducerId, hasClientTransactionVersion, hasNextProducerEpoch, hasClientId, hasClientHost, hasLastProducerEpoch, hasFirstEpochWithoutAbort, hasOwner)
+            let hasPreviousFirstEpochWithoutAbort = previousFirstEpochWithoutAbort != -1
+            writer.writeTagCount(hasPreviousProducerId, hasNextProducerId, hasClientTransactionVersion, hasNextProducerEpoch, hasClientId, hasClientHost, hasLastProducerEpoch, hasFirstEpochWithoutAbort, hasOwner, hasPreviousFirstEpochWithoutAbort)
             if hasPreviousProducerId {
                 let start = writer.beginTaggedField(0)
                 writer.write(previousProducerId)
@@ -189,6 +194,11 @@ public struct TransactionLogValue: KafkaMessage {
             if hasOwner {
                 let start = writer.beginTaggedField(10004)
                 writer.write(owner)
+                writer.insertSize(at: start)
+            }
+            if hasPreviousFirstEpochWithoutAbort {
+                let start = writer.beginTaggedField(10005)
+                writer.write(previousFirstEpochWithoutAbort)
                 writer.insertSize(at: start)
             }
         }

@@ -55,4 +55,28 @@ import Testing
         #expect(!isCommitted(epoch: 0))
         #expect(isCommitted(epoch: 1) == (version == .two))
     }
+
+    @Test(arguments: [true, false])
+    mutating func outcomesAreKnownAfterTheEpochsWereUsedUp(isLastCommitted: Bool) {
+        transaction.producer.epoch = Transaction.lastEpoch - 1
+        prepareNext(isCommit: false, .two)
+        prepareNext(isCommit: isLastCommitted, .two)
+        transaction.nextProducerID = 2
+        transaction.complete()
+        #expect(transaction.producerIDs == [2, 1])
+        #expect(!isCommitted(epoch: Transaction.lastEpoch - 1))
+        #expect(isCommitted(epoch: Transaction.lastEpoch) == isLastCommitted)
+    }
+
+    @Test mutating func aCommitIsKnownAfterNewInstancesHaveGotAnotherProducerID() {
+        transaction.producer.epoch = Transaction.lastEpoch
+        prepareNext(isCommit: true, .one)
+        transaction.complete()
+        for _ in 0..<2 {
+            let verdict = transaction.initialize(expected: nil, timeoutMs: 1, transaction.client, unusedID: 2, at: now)
+            if case .change(let next, _) = verdict { transaction = next }
+            #expect(transaction.producer.id == 2)
+            #expect(isCommitted(epoch: Transaction.lastEpoch))
+        }
+    }
 }
