@@ -4,8 +4,15 @@ extension CommandDeclaration {
     /// This command and all below it, each before its own subcommands.
     var family: [CommandDeclaration] { [self] + subcommands.flatMap(\.family) }
 
-    /// The options and flags, without the arguments.
-    var switches: [ParameterDeclaration] { parameters.filter { !$0.isArgument } }
+    /// The options and flags of the command and of its variants, each name once. The option that selects a variant may
+    /// come last, so all of them can be valid anywhere.
+    var switches: [ParameterDeclaration] {
+        var switches: [ParameterDeclaration] = []
+        for parameter in parameters + variants.flatMap({ $0.command.parameters }) where !parameter.isArgument {
+            if !switches.contains(where: { $0.name == parameter.name }) { switches.append(parameter) }
+        }
+        return switches
+    }
 
     var arguments: [ParameterDeclaration] { parameters.filter(\.isArgument) }
 

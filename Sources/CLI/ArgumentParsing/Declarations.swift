@@ -10,6 +10,14 @@ public struct CommandDeclaration: Sendable {
         configuration.subcommands.map { CommandDeclaration(of: $0, parents: path) }
     }
 
+    /// The other forms of the command, sorted by the options that select them.
+    var variants: [(option: String, command: CommandDeclaration)] {
+        let parents = Array(path.dropLast())
+        return configuration.variants.sorted { $0.key < $1.key }.map {
+            (option: $0.key, command: CommandDeclaration(of: $0.value, parents: parents))
+        }
+    }
+
     /// `path` as one text, as it is typed.
     public var fullName: String { path.joined(separator: " ") }
 

@@ -7,20 +7,24 @@ public struct ManualPage {
     /// The source of the page for `man`, in ASCII.
     public var rendered: String {
         let name = root.fullName
-        let leaves = root.family.filter(\.subcommands.isEmpty)
+        var forms: [(title: String, command: CommandDeclaration)] = []
+        for leaf in root.family where leaf.subcommands.isEmpty {
+            forms.append((title: leaf.fullName, command: leaf))
+            forms += leaf.variants.map { (title: "\(leaf.fullName) \($0.option)", command: $0.command) }
+        }
         var lines = [
             ".TH \(argument(name.uppercased())) 1 \"\" \(argument(root.configuration.version)) \"User Commands\"",
             // No hyphenation and no justification, so that commands can be copied from the page.
             ".nh", ".ad l", ".SH NAME", "\(escaped(name)) \\- \(escaped(root.configuration.abstract))", ".SH SYNOPSIS",
         ]
-        for (index, leaf) in leaves.enumerated() {
+        for (index, form) in forms.enumerated() {
             if index > 0 { lines.append(".br") }
-            lines.append(".B \(escaped(HelpText(leaf, style: .plain).usage))")
+            lines.append(".B \(escaped(HelpText(form.command, style: .plain).usage))")
         }
         lines.append(".SH DESCRIPTION")
         lines += paragraphs(root.configuration.discussion)
         lines.append(".SH COMMANDS")
-        for leaf in leaves { lines += section(leaf) }
+        for form in forms { lines += section(form.command, title: form.title) }
         lines += [".SH EXIT STATUS"] + Self.statuses.flatMap { [".TP", ".B \($0.code)", escaped($0.meaning)] }
         if !root.configuration.examples.isEmpty {
             lines.append(".SH EXAMPLES")
@@ -37,8 +41,8 @@ public struct ManualPage {
         (ExitCode.interrupted.rawValue, "The command was interrupted."),
     ]
 
-    private func section(_ command: CommandDeclaration) -> [String] {
-        var lines = [".SS \(argument(command.fullName))", "\(escaped(command.configuration.abstract))."]
+    private func section(_ command: CommandDeclaration, title: String) -> [String] {
+        var lines = [".SS \(argument(title))", "\(escaped(command.configuration.abstract))."]
         if !command.configuration.discussion.isEmpty {
             lines.append(".PP")
             lines += paragraphs(command.configuration.discussion)

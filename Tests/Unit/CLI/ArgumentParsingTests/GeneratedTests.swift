@@ -28,6 +28,14 @@ private struct Tool: ParsableCommand {
     }
 }
 
+private struct Varnish: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        CommandConfiguration(commandName: "paint", abstract: "Varnish it", variants: ["--colour": Paint.self])
+    }
+
+    @Option(valueName: "DIR", kind: .directory, help: "Where.") var place: String?
+}
+
 private let tool = CommandDeclaration(of: Tool.self)
 
 /// What is generated from a tree of commands. Whether shells and `man` understand it is tested with them.
@@ -58,6 +66,17 @@ struct GeneratedTests {
         #expect(script.contains(#"\#(start) -l colour -s c -r -f -a 'red green' -d 'Which [one]: it\'s a choice'"#))
         #expect(script.contains("\(start) -l note -x -d 'A note'"))
         #expect(script.contains("complete -c tool -n '__tool_is_at tool' -a paint -d 'Paint it'"))
+    }
+
+    @Test func aVariantIsCompletedAndHasASectionOfTheManual() {
+        let command = CommandDeclaration(of: Varnish.self)
+        #expect(command.switches.map(\.name) == ["place", "colour", "note", "dry"])
+        for shell in Completion.Shell.allCases {
+            #expect(Completion(command, shell: shell).script.contains("red green"))
+        }
+        let page = ManualPage(command).rendered
+        #expect(page.contains(#".SS "paint \-\-colour""#))
+        #expect(page.contains("Let it dry"))
     }
 
     @Test func aManualPageIsRoff() {
