@@ -98,6 +98,8 @@ package struct ClusterState: Sendable {
     package var hasSubjectAcls = true
     /// False below the feature level from which brokers accept ACLs for subnets.
     package var hasSubnetAcls = true
+    /// The number of running brokers; nil if it was not read.
+    package var brokerCount: Int?
     /// The settings of each broker; empty if the caller may not read them.
     package var brokerSettings: [[String: String]] = []
     /// nil if the brokers derive it from a certificate, a token or a ticket.

@@ -44,6 +44,19 @@ def test_the_page(broker, tmp_path):
     assert topics(broker) == {"orders": 12}
 
 
+@pytest.mark.martlet
+def test_a_minimum_above_the_replicas_is_named(broker):
+    text = """
+        cluster: {config: {min.insync.replicas: 3}}
+        topics:
+        - {name: orders, config: {min.insync.replicas: 2}}
+        - {name: other, config: {min.insync.replicas: 1}}\n"""
+    warnings = apply(broker, text, "--dry-run").stderr
+    assert "min.insync.replicas=3 is above the number of brokers, which is 1" in warnings
+    assert "min.insync.replicas=2 is above the number of replicas of orders, which is 1" in warnings
+    assert "other" not in warnings
+
+
 def test_topics_and_quotas(make_broker):
     broker = make_broker(settings={"log.retention.hours": 24}).start()
     first = """

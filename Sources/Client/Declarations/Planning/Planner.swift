@@ -23,5 +23,6 @@ extension Plan {
         let effects = EffectCheck(declarations: declarations, cluster: cluster)
         obstacles += effects.obstacles
         warnings += effects.warnings(about: changes)
+        warnings += ReplicaCheck(declarations: declarations, cluster: cluster).warnings
     }
 }

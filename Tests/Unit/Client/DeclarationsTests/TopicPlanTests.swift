@@ -41,6 +41,13 @@ struct TopicPlanTests {
         #expect(makePlan(in: makeCluster(overrides: [name: stored])) { $0.settings = [name: declared] } == Plan())
     }
 
+    @Test(arguments: [("orders", "2", 0), ("orders", "3", 1), ("new", "3", 0), ("new", "4", 1)])
+    func aMinimumAboveTheReplicasIsNamed(topic: String, minimum: String, warningCount: Int) {
+        let cluster = makeCluster(brokers: [["default.replication.factor": "3"]])
+        let plan = makePlan(topic, in: cluster) { $0.settings = ["min.insync.replicas": minimum] }
+        #expect(plan.warnings.count == warningCount)
+    }
+
     @Test func aValueThatEqualsTheDefaultIsSet() {
         let plan = makePlan(in: makeCluster()) { $0.settings = ["retention.ms": "604800000"] }
         #expect(plan.changes.count == 1)

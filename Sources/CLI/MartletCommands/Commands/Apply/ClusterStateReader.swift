@@ -46,9 +46,12 @@ final class ClusterStateReader {
             steps.append { self.readSettings(of: topics, completion: $0) }
         }
         if declarations.topics.contains(where: { $0.replicationFactor != nil }) { steps.append(readMoves) }
+        let needsBrokerSettings = declarations.topics.contains {
+            withBrokerDefaults || $0.presence == .absent || $0.settings["min.insync.replicas"] != nil
+        }
         if declarations.clusterSettings != nil {
             steps += [readClusterSettings, readBrokerSettings]
-        } else if declarations.topics.contains(where: { withBrokerDefaults || $0.presence == .absent }) {
+        } else if needsBrokerSettings {
             steps.append(readBrokerSettings)
         }
         for queue in declarations.queues { steps.append { self.readGroup(named: queue.group, completion: $0) } }
@@ -66,6 +69,7 @@ final class ClusterStateReader {
     /// 2. The file has two days. According to that broker this is longer, so the plan needs no `--allow`.
     private func awaitCurrentBrokers(completion: @escaping AdminCompletion<Void>) {
         let found = orFail(completion) { [self] (cluster: ClusterMetadata) in
+            state.brokerCount = cluster.brokers.count
             client.admin.cluster.awaitNewestMetadata(at: cluster.brokers.keys.sorted(), completion: completion)
         }
         client.describeCluster(topics: [], completion: found)
