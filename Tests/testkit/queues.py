@@ -147,6 +147,12 @@ def state_if_any(queue):
     return (rows and rows[0].get("share")) or {}
 
 
+def start_offsets(broker):
+    described = run(broker, "group", "describe", "workers", "--json")
+    rows = json.loads(described.stdout)["partitions"] if described.returncode == 0 else []
+    return [row["committed"] for row in rows]
+
+
 def in_flight(queue):
     """How many jobs are locked; 0 until the group exists."""
     described = run(queue.servers, "group", "describe", "workers", "--json")

@@ -7,7 +7,7 @@ import pytest
 from testkit import brokers, mirrors, queues, selection
 from testkit.cli import call, run
 from testkit.http_api import Api
-from testkit.queues import acknowledge, numbers, offered, take
+from testkit.queues import acknowledge, numbers, offered, start_offsets, take
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -31,12 +31,6 @@ def add(broker, jobs):
 
 def settings(broker):
     return call(broker, "config", "get", "--group", "workers")
-
-
-def start_offsets(broker):
-    described = run(broker, "group", "describe", "workers", "--json")
-    rows = json.loads(described.stdout)["partitions"] if described.returncode == 0 else []
-    return [row["committed"] for row in rows]
 
 
 def problem(target):

@@ -198,9 +198,12 @@ extension GroupAdmin {
 
     /// Sets the start offsets of a share group that is not in use. -1 deletes a position.
     ///
-    /// - Parameter keepsPositions: whether only missing positions are set. The group may then be in use.
+    /// - Parameters:
+    ///   - keepsPositions: whether only missing positions are set. The group may then be in use.
+    ///   - onDoubt: is called when an attempt has got no response. It may still take effect, even after a retry has succeeded.
     package func setStartOffsets(
         of group: String, to offsets: [TopicPartition: Int64], keepsPositions: Bool = false,
+        onDoubt: @escaping () -> Void = {},
         completion: @escaping AdminCompletion<[TopicPartition: Result<Void, ClientError>]>
     ) {
         var request = AlterShareGroupOffsetsRequest()
@@ -231,8 +234,14 @@ extension GroupAdmin {
                         $0 == .none ? .success(()) : .failure(ClientError($0, doing: what))
                     }))
         }
-        client.sendToCoordinator(
-            of: .group(group), request, refusal: { $0.errorCode }, completion: received)
+        let reportDoubt = { (attempt: Result<AlterShareGroupOffsetsResponse, ClientError>) in
+            if case .failure(let error) = attempt, error.isInDoubt { onDoubt() }
+        }
+        client.sendToCoordinator(of: .group(group), request, refusal: { $0.errorCode }, willRetry: reportDoubt) {
+            last in
+            reportDoubt(last)
+            received(last)
+        }
     }
 }
 

@@ -73,10 +73,9 @@ extension ExportRound {
         let described = orFail(completion) { [self] (present: [TopicPartition: ShareProgress]) in
             let due = offsets.filter { present[$0.key]?.start != $0.value }
             guard !due.isEmpty, !exporter.isClosed else { return completion(.success(())) }
-            export.target.admin.groups.setStartOffsets(of: group, to: due) { [weak export = self.export] result in
-                if case .failure(let error) = result, error.isInDoubt { export?.expectLateWrite() }
-                stored(result)
-            }
+            export.target.admin.groups.setStartOffsets(
+                of: group, to: due, onDoubt: { [weak export = self.export] in export?.expectLateWrite() },
+                completion: stored)
         }
         export.target.admin.groups.progress(ofShareGroup: group, completion: described)
     }
