@@ -179,7 +179,7 @@ let clusterTargets: [Target] = [
         release: .size),
     tests("Cluster/EtcdStore", ["Bytes", "EtcdModels", "Files", "Metadata", "ModelSupport", "SASL"]),
     library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"], release: .unoptimized),
-    tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "MartletTesting", "Metadata", "Runtime", "TextFormats"]),
+    tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Metadata", "RealEtcd", "Runtime", "TextFormats"]),
     library(
         "Cluster/ControlPlane",
         [
@@ -224,7 +224,7 @@ let serverTargets: [Target] = [
             "BrokerCore", "Bytes", "ControlPlane", "Controller", "EtcdModels", "EtcdStore", "Files", "GroupService",
             "HTTPServer", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "LogModels", "LogStorage",
             "MartletConfiguration", "MartletLogging", "MartletTesting", "Metadata", "Mirroring", "ModelSupport",
-            "Partitions", "Quotas", "Records", "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks",
+            "Partitions", "Quotas", "RealEtcd", "Records", "Replication", "Runtime", "SchemaRegistry", "ScriptedLinks",
             "SimulatedDisk", "Simulator",
         ]),
 ]
@@ -337,8 +337,8 @@ let featuresTargets: [Target] = [
     tests(
         "Features/Remote/RemoteStorage",
         [
-            "BucketModels", "Bytes", "Clocks", "Controller", "LogModels", "LogStorage", "MartletConfiguration",
-            "Metadata", "ModelSupport", "ObjectStorage", "Records",
+            "BucketModels", "Bytes", "Clocks", "Controller", "LogModels", "LogStorage", "MartletCollections",
+            "MartletConfiguration", "Metadata", "ModelSupport", "ObjectStorage", "Records",
         ]),
     library(
         "Features/Remote/RemoteService",
@@ -615,6 +615,7 @@ let testTargets: [Target] = [
     testSupport("Support/TestSupport", ["Bytes", "Clocks"]),
     testSupport("Support/SimulatedDisk", ["Bytes", "Files"], exclude: ["README.md"], development: .speed),
     testSupport("Support/MessageCodecs", ["Bytes", "KafkaMessages", "KafkaProtocol"]),
+    testSupport("Support/RealEtcd", ["MartletTesting", "TestSupport"]),
     testSupport("Support/ReferenceKafka", ["MartletTesting", "TestSupport"]),
     testSupport("Support/ScriptedLinks", ["Bytes", "KafkaConnections", "Runtime"]),
     testSupport("Support/Transcripts", ["Bytes", "Clocks", "Coordination", "KafkaProtocol"], exclude: ["README.md"]),

@@ -3,6 +3,7 @@ import MartletEtcdGateway
 import MartletEtcdStore
 import MartletHTTPClient
 import MartletMetadata
+import MartletRealEtcd
 import MartletRuntime
 import MartletTestSupport
 import Testing

@@ -5,6 +5,7 @@ import MartletConfiguration
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMirroring
+import MartletRealEtcd
 import MartletRecords
 import MartletRuntime
 import MartletTestSupport
@@ -25,7 +26,7 @@ import Testing
             let all = settings.merging([
                 "listeners": "PLAINTEXT://127.0.0.1:0", "log.dirs": directory.path,
                 "martlet.http.listeners": "127.0.0.1:0",
-            ]) { _, own in own }
+            ]) { given, _ in given }
             input.arguments = all.map { .init(key: $0.key, value: $0.value) }
             server = try BrokerServer.start(BrokerConfiguration(input))
             client = try WireClient(port: try #require(server.endpoints.first).port)
@@ -298,14 +299,22 @@ import Testing
         #expect(shown(try broker.samples()) == shown(samples))
     }
 
-    @Test func everyQueryOfTheDashboardAndTheAlertsNamesWhatIsServed() throws {
+    @Test(.enabled(if: !EtcdServer.programs.isEmpty, "there is no etcd"))
+    func everyQueryOfTheDashboardAndTheAlertsNamesWhatIsServed() throws {
+        let etcd = try EtcdServer(try #require(EtcdServer.programs.last))
+        let keys = try TemporaryDirectory()
+        defer { withExtendedLifetime((etcd, keys)) {} }
+        let keyStore = "\(keys.path)/broker.pem"
+        try EtcdServer.makeCertificate(keyStore)
         let bucket = try TemporaryDirectory()
         defer { withExtendedLifetime(bucket) {} }
         try FileManager.default.createDirectory(
             atPath: "\(bucket.path)/.martlet-store", withIntermediateDirectories: false)
         let broker = try Served([
             "transaction.partition.verification.enable": "false", "martlet.remote.url": "file://\(bucket.path)",
-            "martlet.remote.interval.ms": "500",
+            "martlet.remote.interval.ms": "500", "martlet.metadata.store": "etcd://127.0.0.1:\(etcd.port)/test",
+            "offsets.topic.replication.factor": "1", "listeners": "PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0",
+            "ssl.keystore.type": "PEM", "ssl.keystore.location": keyStore,
         ])
         try broker.client.createTopic("t", partitions: 2, settings: ["retention.bytes": "1000000000"])
         try broker.client.createTopic("refusing", partitions: 1, settings: ["max.message.bytes": "1"])
@@ -337,14 +346,14 @@ import Testing
         // Shares of time need an earlier sample, a transaction has a series once it is a second old, and a mirror with its first topic.
         for _ in 0..<300 {
             let series = try broker.samples().keys
-            let awaited = ["martlet_last_stable_offset", "martlet_mirror_partitions", "martlet_remote_restore_point"]
+            let awaited = [
+                "martlet_last_stable_offset", "martlet_mirror_partitions", "martlet_remote_restore_point",
+                "martlet_etcd_member_quota",
+            ]
             if awaited.allSatisfy({ name in series.contains { $0.hasPrefix(name) } }) { break }
             Thread.sleep(forTimeInterval: 0.1)
         }
-        let metrics = try TestHTTPResponse(port: broker.http, "/metrics")
-        // This broker has neither etcd nor TLS, so these families are empty. test_restart_gates.py checks their series.
-        let emptyFamilies = metrics.body.matches(of: /# TYPE (martlet_(?:etcd_member|certificate|tls_files)_\w+)/)
-        let names = metrics.names.union(emptyFamilies.map { String($0.output.1) })
+        let names = try TestHTTPResponse(port: broker.http, "/metrics").names
         let files = ["docs/operate/grafana/martlet.json", "docs/operate/prometheus/alerts.yml"]
         let text = try files.map { try String(contentsOf: packageFolder.appending(path: $0), encoding: .utf8) }.joined()
         let queried = Set(text.matches(of: /\b(?:kafka|martlet|process)_[a-z0-9_]+/).map { String($0.output) })

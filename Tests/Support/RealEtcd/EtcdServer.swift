@@ -4,25 +4,27 @@ import MartletTestSupport
 import MartletTesting
 
 /// A real etcd of one member, on a reserved port and in a temporary directory.
-final class EtcdServer {
+package final class EtcdServer {
     /// The programs that are tested: that of the Debian package `etcd-server`, and `etcd` in the folder SERVERS_HOME.
-    static let programs = ["/usr/bin/etcd", TestSettings.text(ExternalPath.servers.rawValue).map { $0 + "/etcd" }]
-        .compactMap { $0 }.filter(FileManager.default.isExecutableFile)
+    package static let programs = [
+        "/usr/bin/etcd", TestSettings.text(ExternalPath.servers.rawValue).map { $0 + "/etcd" },
+    ]
+    .compactMap { $0 }.filter(FileManager.default.isExecutableFile)
 
     private struct Failure: Error, CustomStringConvertible {
         let description: String
     }
 
-    var port: UInt16 { clientPort.number }
-    let folder: String
+    package var port: UInt16 { clientPort.number }
+    package let folder: String
     /// The certificate in PEM, if the server uses TLS. It is its own authority.
-    let certificate: String?
+    package let certificate: String?
     private let program: String
     private let clientPort: ReservedPort
     private let peerPort: ReservedPort
     private var process: Process?
 
-    init(_ program: String, usesTLS: Bool = false) throws {
+    package init(_ program: String, usesTLS: Bool = false) throws {
         self.program = program
         folder = NSTemporaryDirectory() + "etcd-\(getpid())-\(UInt32.random(in: 0 ... .max))"
         certificate = usesTLS ? folder + ".pem" : nil
@@ -40,7 +42,7 @@ final class EtcdServer {
     private var scheme: String { certificate == nil ? "http" : "https" }
 
     /// Starts the server on its data, and waits until it serves.
-    func start() throws {
+    package func start() throws {
         let (client, peer) = ("\(scheme)://127.0.0.1:\(port)", "http://\(peerPort.address)")
         let process = Process()
         process.executableURL = URL(fileURLWithPath: program)
@@ -63,7 +65,7 @@ final class EtcdServer {
     }
 
     /// Kills the server.
-    func stop() {
+    package func stop() {
         guard let process else { return }
         kill(process.processIdentifier, SIGKILL)
         process.waitUntilExit()
@@ -71,10 +73,10 @@ final class EtcdServer {
     }
 
     /// Sends a request to the gateway, and waits until it is carried out.
-    func post(_ path: String, _ body: String) throws { try call("/v3/\(path)", ["-d", body]) }
+    package func post(_ path: String, _ body: String) throws { try call("/v3/\(path)", ["-d", body]) }
 
     /// The version that the server reports, such as `3.6.16`.
-    func version() throws -> String {
+    package func version() throws -> String {
         let file = folder + "/version.json"
         try call("/version", ["-o", file])
         return try JSONDecoder().decode([String: String].self, from: Data(contentsOf: URL(filePath: file)))[
@@ -87,7 +89,7 @@ final class EtcdServer {
     }
 
     /// Makes a certificate for 127.0.0.1, and writes it to a file with its key.
-    private static func makeCertificate(_ file: String) throws {
+    package static func makeCertificate(_ file: String) throws {
         try run(
             "openssl",
             [
