@@ -204,7 +204,7 @@ public struct ClusterDelta: Sendable {
         guard let topic = image.topics[record.topicId] else { throw .unknownTopic(record.topicId) }
         image.topics.remove(topic)
         changedTopics.remove(topic.id)
-        image.remote.remove(topic)
+        image.remote.remove(topic, formatLevel: image.formatLevel)
         if image.mirrors.removeMirroredTopic(topic.id) { mirrorsChanged = true }
         if base.topics[topic.id] != nil { removedTopics[topic.id] = topic.name }
         let resource = ConfigurationResource.topic(topic.name)

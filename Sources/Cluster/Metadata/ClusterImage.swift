@@ -163,6 +163,7 @@ public struct ClusterImage: Sendable, Equatable {
         records += accounts.snapshotRecords.map { .account($0) }
         records += mirrors.snapshotRecords.map { .mirror($0) }
         records += remote.snapshotRecords.map { .remote($0) }
+        records += remote.deletionRecords.map { .remote($0) }
         if nextProducerId > 0 {
             records.append(
                 .producerIds(ProducerIdsRecord(brokerId: .none, brokerEpoch: .unknown, nextId: nextProducerId)))

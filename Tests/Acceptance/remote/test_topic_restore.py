@@ -103,18 +103,103 @@ def test_a_topic_that_was_created_again_is_not_overwritten(broker, backup):
     assert "no complete restore point" in refusal(broker, "--at", "1h")
 
 
-@pytest.mark.parametrize("protocol", ["classic", "consumer"])
-def test_consumers_that_remember_offsets_have_to_stop_first(broker, protocol):
-    create_topic(broker, "orders")
-    produce(broker, "orders", numbers(0, 10))
+def write_beyond_a_point(broker, **settings):
+    """The point has the offsets below 10, and the topic those below 20. No producer is idempotent."""
+    create_topic(broker, "orders", **settings, **{"retention.ms": "-1"})
+    mirrors.write(broker, "orders", *["restored"] * 10)
     backups.commit(broker, "billing", "orders", 4)
-    with contextlib.closing(backups.consumer(broker, "billing", **{"group.protocol": protocol})) as member:
+    point = checkpoint(broker)["point"]
+    mirrors.write(broker, "orders", *["lost"] * 9, "last")
+    return point
+
+
+def poll_until(consumer, last):
+    """The values up to `last`."""
+    found = []
+
+    def poll():
+        found.extend(record.value().decode() for record in consumer.consume(100, 0.1) if not record.error())
+        return last in found
+
+    wait_until(poll)
+    return found
+
+
+@pytest.mark.parametrize("settings", [{}, TIERED], ids=["local", "tiered"])
+def test_no_offset_is_given_to_a_second_record(broker, settings):
+    point = write_beyond_a_point(broker, **settings)
+    restored = read(broker, "orders")[:10]
+    for end in (20, 21):
+        call(broker, "topic", "delete", "orders")
+        checkpoint(broker)
+        broker.restart_after_kill()
+        plan = restore(broker, "--point", point)
+        checkpoint(broker)
+        assert read(broker, "orders") == restored
+        assert call(broker, "consume", "orders", "--until-end").count("restored") == 10
+        produce(broker, "orders", ["new"])
+        assert read(broker, "orders") == [*restored, (end, None, "new")]
+        assert f"skip up to {end - 10} offsets" in plan["warnings"][-1]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+@pytest.mark.parametrize("subscription", ["orders", "^ord.*", None])
+def test_a_consumer_that_is_busy_during_the_restore_skips_nothing(broker, protocol, subscription):
+    point = write_beyond_a_point(broker)
+    settings = {
+        "group.protocol": protocol,
+        "enable.auto.commit": True,
+        "auto.offset.reset": "latest",
+        "topic.metadata.refresh.interval.ms": 300,
+    }
+    with contextlib.closing(backups.consumer(broker, "billing", **settings)) as consumer:
+        if subscription:
+            consumer.subscribe([subscription])
+        else:
+            consumer.assign([TopicPartition("orders", 0)])
+        poll_until(consumer, "last")
+        call(broker, "topic", "delete", "orders")
+        assert "orders" not in consumer.list_topics(timeout=60).topics
+        restore(broker, "--point", point)
+        produce(broker, "orders", numbers(0, 30))
+        assert set(poll_until(consumer, "29")) >= set(numbers(0, 30))
+
+
+def test_a_position_of_the_deleted_topic_may_be_committed_after_the_restore(broker):
+    point = write_beyond_a_point(broker)
+    call(broker, "topic", "delete", "orders")
+    restore(broker, "--point", point)
+    backups.commit(broker, "billing", "orders", 20)
+    produce(broker, "orders", numbers(0, 30))
+    with contextlib.closing(backups.consumer(broker, "billing")) as member:
         member.subscribe(["orders"])
-        assert member.poll(60).offset() == 4
-        back_up_and_delete(broker)
-        assert "consumers of billing are still subscribed" in refusal(broker)
-    restore(broker)
+        assert poll_until(member, "29") == numbers(0, 30)
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_consumers_of_another_topic_with_the_name_have_to_stop_first(broker, protocol):
+    point = lose_two_partitions(broker)
+    produce(broker, "orders", numbers(0, 8))
+    settings = {"group.protocol": protocol, "auto.offset.reset": "earliest"}
+    with contextlib.closing(backups.consumer(broker, "billing", **settings)) as member:
+        member.subscribe(["orders"])
+        poll_until(member, "7")
+        call(broker, "topic", "delete", "orders")
+        assert "consumers of billing are still subscribed" in refusal(broker, "--point", point)
+    assert "Another topic has had the name" in restore(broker, "--point", point)["warnings"][0]
     assert committed(broker, "billing", "orders") == [4]
+
+
+def test_a_copy_does_not_join_the_queue_of_its_original(broker):
+    call(broker, "queue", "create", "jobs", "--group", "workers", "--partitions", "1")
+    produce(broker, "jobs", numbers(0, 5))
+    checkpoint(broker)
+    plan = restore(broker, "--as", "copy", topic="jobs")
+    described = json.loads(call(broker, "group", "describe", "workers", "--json"))
+    assert [row["topic"] for row in described["partitions"]] == ["jobs"]
+    assert plan["shareGroups"] == []
+    assert "workers gets no position" in plan["warnings"][-1]
 
 
 def test_an_open_transaction_is_aborted_in_the_copy_alone(broker):

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from confluent_kafka import KafkaException, TopicPartition
 
-from testkit import backups
+from testkit import backups, queues
 from testkit.backups import Backup, committed, numbers, produce, read
 from testkit.certificates import Identity
 from testkit.cli import Terminal
@@ -66,6 +66,9 @@ class SecuredCluster:
 
     def metadata(self):
         return backups.producer(self).list_topics(timeout=60)
+
+    def queue_lag(self):
+        return json.loads(self.call("group", "describe", "workers", "--json"))["partitions"][0]["lag"]
 
     def kill(self, node):
         """Returns the broker when the others have noticed."""
@@ -207,6 +210,36 @@ def test_a_leader_serves_all_records_alone_and_may_be_killed_before_its_follower
     cluster.brokers[leader - 1].start()
     produce(cluster, "orders", ["later"])
     assert backups.values(cluster, "orders") == [*written, "later"]
+
+
+@pytest.mark.parametrize("is_end_known", [True, False])
+def test_workers_followers_and_the_backup_pass_the_skipped_offsets(cluster, is_end_known):
+    cluster.call("topic", "create", "jobs", "--replication-factor", "2", "--config", "min.insync.replicas=1")
+    cluster.call("group", "reset-offsets", "workers", "--type=share", "--topic=jobs", "--to-earliest", "--execute")
+    produce(cluster, "jobs", numbers(0, 3))
+    point = json.loads(cluster.call("remote", "checkpoint", "--json"))["point"]
+    produce(cluster, "jobs", numbers(3, 10))
+    cluster.call("remote", "checkpoint")
+    replicas = cluster.metadata().topics["jobs"].partitions[0].replicas
+    absent = [] if is_end_known else [cluster.kill(node) for node in replicas]
+    cluster.call("topic", "delete", "jobs")
+    for broker in absent:
+        broker.start()
+    cluster.call("cluster", "brokers", "--wait")
+    cluster.call("remote", "restore", "--topic", "jobs", "--point", point)
+
+    worker = queues.consumer(cluster.address, **cluster.client_settings)
+    assert queues.work(worker, 3) == queues.first(range(3))
+    wait_until(lambda: not list(worker.poll(0.2)) and cluster.queue_lag() == 0)
+    produce(cluster, "jobs", ["10"])
+    assert queues.work(worker, 1) == queues.first([10])
+    worker.close()
+    cluster.backup.verify("--read", "--point", json.loads(cluster.call("remote", "checkpoint", "--json"))["point"])
+    cluster.kill(cluster.metadata().topics["jobs"].partitions[0].leader)
+    # The marker that makes the partition forget its producers takes one offset.
+    next_offset = 11 if is_end_known else 1_000_000_011
+    assert [offset for offset, _, _ in read(cluster, "jobs")] == [0, 1, 2, next_offset]
+    assert cluster.call("consume", "jobs", "--until-end").split() == ["0", "1", "2", "10"]
 
 
 def test_a_second_restore_of_a_point_has_a_higher_leader_epoch(cluster):

@@ -25,6 +25,7 @@
 /// | | The settings and start offsets of mirrored share groups. |
 /// | | The headers by which a dead letter names the original of its copy, and the last reset of its group. |
 /// | 5 | The restore of one topic: `TopicRestore`, its pin in the bucket, and the request RestorePositions. |
+/// | 6 | Where the partitions of deleted topics have ended (`DeletedPartition`). |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -35,8 +36,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     case three = 3
     case four = 4
     case five = 5
+    case six = 6
 
-    public static let newest = FormatLevel.five
+    public static let newest = FormatLevel.six
 
     /// The name and the levels of the feature, for registrations, ApiVersions and UpdateFeatures.
     public static let feature = SupportedFeature(name: "martlet.format.version", minimum: 0, maximum: newest.rawValue)
@@ -98,8 +100,8 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     /// Whether every broker knows the setting `martlet.share.mirror`, and the start offsets in ManageMirrors.
     public var hasMirroredShareGroups: Bool { self >= .four }
 
-    /// Whether every broker knows `TopicRestore`, and keeps the objects that the pin of one refers to.
-    public var hasTopicRestores: Bool { self >= .five }
+    /// Whether every broker knows `TopicRestore` and `DeletedPartition`, and keeps the objects that a topic's pin refers to.
+    public var hasTopicRestores: Bool { self >= .six }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

@@ -43,6 +43,7 @@ public struct RemoteStore: Sendable, Equatable {
 public struct RemoteImage: Sendable, Equatable {
     /// The most pointers in one record, which then has at most about 80 KB.
     public static let pointersPerRecord = 1_000
+    private static let mostDeletedPartitions = 100_000
 
     public private(set) var state = BackupState.notStarted
     /// The sum of the sizes of all pointers, in bytes.
@@ -53,6 +54,8 @@ public struct RemoteImage: Sendable, Equatable {
     public private(set) var firstProducerID: Int64 = 0
     /// By the ids of the restored topics.
     public private(set) var restores: [UUID: TopicRestore] = [:]
+    /// The last partition that was deleted under each name, for as long as a restore point may have it.
+    public private(set) var deletedPartitions: PersistentMap<TopicPartition, DeletedPartition> = [:]
     private var pointers: PersistentMap<TopicIDPartition, RemotePointer> = [:]
 
     /// nil unless the backup is running.
@@ -73,7 +76,9 @@ public struct RemoteImage: Sendable, Equatable {
     mutating func apply(_ record: RemoteRecord, topics: TopicsImage) {
         switch record {
         case .state(let next):
+            let formerStoreID = store?.id
             state = next
+            if store?.id != formerStoreID { deletedPartitions = [:] }
             if store == nil { removeAllPointers() }
         case .pointers(let changes):
             guard store != nil else { return }
@@ -84,13 +89,33 @@ public struct RemoteImage: Sendable, Equatable {
             firstProducerID = id
         case .topicRestore(let topicID, let restore):
             if topics[topicID] != nil { restores[topicID] = restore }
+        case .deletedPartition(let partition):
+            deletedPartitions[partition.name] = partition
+        case .deletionExpiry(let floor):
+            for partition in deletedPartitions.values where partition.round < floor {
+                deletedPartitions[partition.name] = nil
+            }
         }
     }
 
-    mutating func remove(_ topic: TopicImage) {
+    mutating func remove(_ topic: TopicImage, formatLevel: FormatLevel) {
+        // No consumer has read a topic whose restore is cancelled.
+        if formatLevel.hasTopicRestores, !isRestoring(topic.id) { noteDeletion(of: topic) }
         restores[topic.id] = nil
         guard !pointers.isEmpty else { return }
         for partition in topic.partitionKeys { set(RemotePointer(), of: partition) }
+    }
+
+    private mutating func noteDeletion(of topic: TopicImage) {
+        guard let store else { return }
+        for (key, partition) in zip(topic.partitionKeys, topic.partitions) {
+            let name = TopicPartition(topic: topic.name, partition: key.partition)
+            let earlier = deletedPartitions[name]
+            guard earlier != nil || deletedPartitions.count < Self.mostDeletedPartitions else { continue }
+            deletedPartitions[name] = DeletedPartition(
+                name: name, topicID: topic.id, leaderEpoch: partition.leaderEpoch, round: store.round,
+                minimumEndOffset: max(self[key].offsets.upperBound, earlier?.endOffset ?? 0))
+        }
     }
 
     private mutating func removeAllPointers() {
@@ -112,6 +137,11 @@ public struct RemoteImage: Sendable, Equatable {
         if firstProducerID > 0 { records.append(.firstProducerID(firstProducerID)) }
         records += restores.sorted { $0.key < $1.key }.map { RemoteRecord.topicRestore($0.key, $0.value) }
         return records + RemoteRecord.records(of: sortedPointers)
+    }
+
+    /// The rest of a snapshot, which restore points leave out.
+    var deletionRecords: [RemoteRecord] {
+        deletedPartitions.values.sorted { $0.name < $1.name }.map(RemoteRecord.deletedPartition)
     }
 }
 

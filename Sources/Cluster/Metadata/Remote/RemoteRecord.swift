@@ -9,6 +9,10 @@ public enum RemoteRecord: Sendable, Equatable {
     case firstProducerID(Int64)
     /// Begins or advances the restore of the topic with this id.
     case topicRestore(UUID, TopicRestore)
+    /// Replaces an entry of `RemoteImage.deletedPartitions`.
+    case deletedPartition(DeletedPartition)
+    /// Forgets the partitions that were deleted before this round.
+    case deletionExpiry(floor: Int64)
 
     /// Divides changes among records of a bounded size.
     public static func records(of changes: [PointerChange]) -> [RemoteRecord] {
@@ -34,7 +38,7 @@ public struct PointerChange: Sendable, Equatable {
 extension RemoteRecord {
     /// The first byte of the stored record.
     private enum Kind: UInt8 {
-        case notStarted, disabled, running, pointers, firstProducerID, topicRestore
+        case notStarted, disabled, running, pointers, firstProducerID, topicRestore, deletedPartition, deletionExpiry
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -61,6 +65,12 @@ extension RemoteRecord {
             writer.write(Kind.topicRestore.rawValue)
             writer.write(topicID)
             restore.encode(into: &writer)
+        case .deletedPartition(let partition):
+            writer.write(Kind.deletedPartition.rawValue)
+            partition.encode(into: &writer)
+        case .deletionExpiry(let floor):
+            writer.write(Kind.deletionExpiry.rawValue)
+            writer.write(floor)
         }
     }
 
@@ -79,6 +89,8 @@ extension RemoteRecord {
             self = .pointers(changes)
         case .firstProducerID: self = .firstProducerID(try cursor.int64())
         case .topicRestore: self = .topicRestore(try cursor.uuid(), try TopicRestore(from: &cursor))
+        case .deletedPartition: self = .deletedPartition(try DeletedPartition(from: &cursor))
+        case .deletionExpiry: self = .deletionExpiry(floor: try cursor.int64())
         case nil: throw .unsupportedVersion
         }
     }

@@ -2,10 +2,12 @@ import MartletBrokerCore
 import MartletBytes
 import MartletController
 import MartletKafkaProtocol
+import MartletLogStorage
 import MartletLogging
 import MartletMetadata
 import MartletPartitions
 import MartletRemoteStorage
+import MartletReplication
 import MartletRuntime
 
 /// A shard's part in the backup. It takes the shard's cuts, and lends its logs to the `RemoteWorker`, which has a thread
@@ -27,6 +29,8 @@ package final class RemoteStorageService: ShardService {
     private let loop: EventLoop
     /// nil without `martlet.remote.url`.
     private var remoteLogs: ShardRemoteLogs?
+    /// The ends of the led partitions that the present change of the metadata deletes.
+    private var finalEnds: [FinalLogEnd] = []
     private(set) var hasEnded = false
     /// Only on shard 0, from the broker's start to its stop.
     private var worker: Mailbox<RemoteWorker.Job>?
@@ -91,6 +95,20 @@ package final class RemoteStorageService: ShardService {
         positions.connections.update(view.image)
         jointFreeze.connections.update(view.image)
         sendMetadataToWorker()
+        reportFinalEnds()
+    }
+
+    package func resigned(_ partition: HostedPartition) {
+        let isDeleted = topics[partition.topicID] == nil
+        guard setup != nil, isDeleted, partition.replica.isLeader else { return }
+        finalEnds.append(FinalLogEnd(name: partition.id, partition: partition.led, offset: partition.log.logEndOffset))
+    }
+
+    /// A report that is lost only makes a restore skip more offsets.
+    private func reportFinalEnds() {
+        let ends = exchange(&finalEnds, with: [])
+        guard !ends.isEmpty else { return }
+        controllerChannel.decide({ controller, _ in controller.noteFinalEnds(ends) }, completion: { _, _ in })
     }
 
     private func sendMetadataToWorker() {

@@ -19,11 +19,11 @@ struct PositionRestorer {
         return request.isShareGroup && store.groups[group] != nil
     }
 
-    /// A restore does not begin while consumers are subscribed to the topic's name. Otherwise:
+    /// If another topic has had the name since the point, a restore does not begin while consumers are subscribed to it. Otherwise:
     ///
-    /// 1. The point has a group at offset 100. Its consumer reads on to 200, and the topic is deleted.
-    /// 2. The topic comes back, and the consumer commits the 200 that it has in memory.
-    /// 3. It skips the next 100 records.
+    /// 1. A group is at offset 10 of 100 when its topic is deleted. A producer creates the topic again.
+    /// 2. The consumer reads 50 records of the new topic, which is then deleted too.
+    /// 3. The first topic comes back. The consumer goes on at 50, and skips 40 restored records.
     ///
     /// The members of a share group keep no position.
     private var hasSubscribedConsumers: Bool {

@@ -66,8 +66,8 @@ enum RestoreTopicHandler {
     {
         guard service.setup != nil else { return ControllerError(.invalidConfig, "martlet.remote.url is not set.") }
         guard context.view.image.formatLevel.hasTopicRestores else {
-            let advice = "Upgrade all brokers, and run 'martlet cluster set-features \(FormatLevel.feature.name)=5'."
-            return ControllerError(.policyViolation, "Restoring a topic needs format level 5. \(advice)")
+            let advice = "Upgrade all brokers, and run 'martlet cluster set-features \(FormatLevel.feature.name)=6'."
+            return ControllerError(.policyViolation, "Restoring a topic needs format level 6. \(advice)")
         }
         for name in [request.topic, request.newName] {
             if let problem = TopicName.problem(with: name) { return ControllerError(.invalidTopicException, problem) }

@@ -37,7 +37,8 @@ extension Controller {
         guard point.round > PointName(store.newestPoint)?.round ?? 0 else { return ControllerResult(reply: ()) }
         store.newestPoint = point.description
         if point.isComplete { store.completePointTime = point.time }
-        return ControllerResult(records: [.remote(.state(.running(store)))], reply: ())
+        let expiry = deletionExpiryRecords(floor: point.floor)
+        return ControllerResult(records: [.remote(.state(.running(store)))] + expiry, reply: ())
     }
 }
 

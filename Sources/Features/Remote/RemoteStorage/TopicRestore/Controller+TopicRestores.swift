@@ -11,8 +11,11 @@ extension Controller {
     ///
     /// - Parameter pin: nil for a dry run, which has no records.
     public func beginRestore(
-        _ plan: TopicRestorePlan, pin: RemoteObjectID?, using generator: inout some RandomNumberGenerator
+        _ prepared: TopicRestorePlan, pin: RemoteObjectID?, using generator: inout some RandomNumberGenerator
     ) -> ControllerResult<RestoreTopicResponse> {
+        // The leaders of the deleted topic may have reported their ends since.
+        var plan = prepared
+        plan.present = image
         let settings = plan.settings(over: topicSettings)
         let topic = CreateTopicsRequest.CreatableTopic(
             name: plan.request.newName, numPartitions: Int32(clamping: plan.backup.topic.partitions.count),
@@ -99,7 +102,7 @@ extension TopicRestorePlan {
     fileprivate func pointers(for topicID: UUID) -> [PointerChange] {
         backup.topic.partitionKeys.map { key in
             var pointer = original.remote[key]
-            pointer.recovery = PendingRecovery(abortsTransactions: true, minimumEndOffset: backup.endOffset(of: key))
+            pointer.recovery = PendingRecovery(abortsTransactions: true, minimumEndOffset: firstNewOffset(of: key))
             pointer.recovery?.skipsDamage = backup.losses[key] != nil
             return PointerChange(TopicIDPartition(topicID: topicID, partition: key.partition), to: pointer)
         }

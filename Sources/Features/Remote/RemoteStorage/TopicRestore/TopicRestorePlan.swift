@@ -16,8 +16,9 @@ public struct TopicRestorePlan: Sendable {
 
     let request: RestoreTopicRequest
     let backup: TopicBackup
-    /// The cluster's metadata and time when the plan was made.
-    let present: ClusterImage
+    /// The metadata of the running cluster.
+    var present: ClusterImage
+    /// When the plan was made.
     let now: WallTime
     /// The groups that have another type now than at the point.
     let skippedGroups: Set<String>
@@ -57,7 +58,29 @@ public struct TopicRestorePlan: Sendable {
         return settings
     }
 
-    private var positions: [RestorePositionsRequest] { backup.positions.filter { !skippedGroups.contains($0.groupId) } }
+    private var isCopy: Bool { request.newName != request.topic }
+
+    private func deletedPartition(_ index: Int32) -> DeletedPartition? {
+        present.remote.deletedPartitions[TopicPartition(topic: request.newName, partition: index)]
+    }
+
+    /// Whether the last topic with the new name was another one than that of the point.
+    var followsOtherTopic: Bool {
+        guard let deleted = deletedPartition(0) else { return false }
+        return deleted.topicID != backup.topic.id
+    }
+
+    /// New records get no lower offset than this. See `DeletedPartition`.
+    func firstNewOffset(of key: TopicIDPartition) -> Int64 {
+        let restoredEnd = backup.endOffset(of: key)
+        if let deleted = deletedPartition(key.partition) { return max(restoredEnd, deleted.endOffset) }
+        // The original may have been deleted at a format level that notes no ends.
+        return isCopy ? restoredEnd : restoredEnd &+ DeletedPartition.assumedGrowth
+    }
+
+    private var positions: [RestorePositionsRequest] {
+        backup.positions.restorable(inCopy: isCopy).filter { !skippedGroups.contains($0.groupId) }
+    }
 
     var shareGroups: [String] { positions.filter(\.isShareGroup).map(\.groupId) }
 
@@ -85,7 +108,12 @@ public struct TopicRestorePlan: Sendable {
             warnings.append(
                 "The topic had \(originalReplicationFactor) replicas, but the cluster has fewer brokers now.")
         }
-        if request.newName != request.topic {
+        if followsOtherTopic {
+            warnings.append(
+                "Another topic has had the name \(request.newName). Stop the consumers that have read it, or they may skip restored records."
+            )
+        }
+        if isCopy {
             warnings.append(
                 "ACLs and the subjects of schemas go by name. Those of \(request.topic) are not copied to \(request.newName)."
             )
@@ -110,6 +138,13 @@ public struct TopicRestorePlan: Sendable {
         for key in backup.topic.partitionKeys {
             let missing = original.remote[key].offsets.upperBound..<backup.endOffset(of: key)
             if !missing.isEmpty { warnings.append("\(place(missing, of: key)) were not backed up.") }
+        }
+        let skippedCount =
+            backup.topic.partitionKeys.map { firstNewOffset(of: $0) - backup.endOffset(of: $0) }.max() ?? 0
+        if skippedCount > 0 {
+            warnings.append(
+                "New records skip up to \(counted(skippedCount, "offset")) of a partition, which the deleted topic may have used."
+            )
         }
         if let expired = backup.expired.first {
             let consequence =
@@ -141,6 +176,11 @@ public struct TopicRestorePlan: Sendable {
 
     private var groupWarnings: [String] {
         var warnings = skippedGroups.sorted().map { "The group \($0) has another type now, and gets no position." }
+        if isCopy {
+            warnings += backup.positions.filter(\.isShareGroup).map {
+                "The share group \($0.groupId) gets no position in a topic with another name."
+            }
+        }
         for group in shareGroups {
             let earlier = original.ownSettings(ofGroup: group)
             let current = present.ownSettings(ofGroup: group)
@@ -165,6 +205,12 @@ public struct TopicRestorePlan: Sendable {
     private func place(_ offsets: Range<Int64>, of key: TopicIDPartition) -> String {
         "The offsets \(offsets.lowerBound) to \(offsets.upperBound - 1) of partition \(key.partition)"
     }
+}
+
+extension [RestorePositionsRequest] {
+    /// A copy under another name belongs to no queue. A position would attach it to the share group of the original, whose
+    /// workers would run its old jobs again.
+    func restorable(inCopy isCopy: Bool) -> [RestorePositionsRequest] { isCopy ? filter { !$0.isShareGroup } : self }
 }
 
 extension ClusterImage {

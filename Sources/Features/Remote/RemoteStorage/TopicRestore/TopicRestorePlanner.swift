@@ -78,13 +78,13 @@ struct TopicRestorePlanner {
             RestorePositionsRequest(groupId: $0.groupId, isShareGroup: $0.isShareGroup, topicName: request.newName)
         }
         let checked = orFail(completion) { (refused: RefusedGroups) in
-            guard refused.subscribed.isEmpty else {
-                return completion(.failure(refusal(ofSubscribed: refused.subscribed)))
-            }
             let plan = TopicRestorePlan(
                 request: request, backup: backup, present: image, now: bucket.environment.wallTime,
                 skippedGroups: refused.ofOtherType,
                 historyWarnings: historyWarnings)
+            if plan.followsOtherTopic, !refused.subscribed.isEmpty {
+                return completion(.failure(refusal(ofSubscribed: refused.subscribed)))
+            }
             completion(.success(.planned(plan, pin: nil)))
         }
         restores.coordinators.send(all: checks, completion: checked)
@@ -93,8 +93,8 @@ struct TopicRestorePlanner {
     private func refusal(ofSubscribed groups: Set<String>) -> RemoteError {
         .other(
             """
-            consumers of \(named(groups.sorted())) are still subscribed to \(request.newName). They remember offsets of the \
-            deleted topic, and could skip records. Stop them, and start them again once the restore has begun
+            consumers of \(named(groups.sorted())) are still subscribed to \(request.newName). They may have offsets of another \
+            topic with that name, and skip restored records. Stop them, and start them again once the restore has begun
             """)
     }
 
@@ -106,7 +106,7 @@ struct TopicRestorePlanner {
         return .other(
             """
             \(fact). A deleted topic had this name \(source.text). To restore it beside the present one, add \
-            --point \(source.newestPoint) --as NEWNAME. To give it its name back, stop the clients that create the topic, \
+            --point \(source.newestPoint) --as NEWNAME. To give it its name back, stop the clients that use the topic, \
             delete the present one, and use --point without --as
             """)
     }

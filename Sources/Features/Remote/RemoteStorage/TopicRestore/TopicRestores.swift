@@ -137,8 +137,9 @@ public final class TopicRestores {
         let stored = orFail(completion) { [metadata] (_: RefusedGroups) in
             metadata.decide(completion: completion) { $0.notePositions(of: topicID) }
         }
+        let isCopy = image.topics[topicID]?.name != restore.sourceName
         let read = orFail(completion) { [coordinators] (found: [RestorePositionsRequest]) in
-            var requests = found
+            var requests = found.restorable(inCopy: isCopy)
             for index in requests.indices { requests[index].topicId = topicID }
             coordinators.send(all: requests, completion: stored)
         }

@@ -32,8 +32,8 @@ struct TopicRestoreReport {
             "groups      \(list(plan.consumerGroups))",
             "queues      \(list(plan.shareGroups))",
             "",
-            "Records that were written after the point are not restored, and groups repeat what they have read since.",
-            "A group that is not listed gets no position. Restart its consumers, and all that assign partitions themselves.",
+            "Records that were written after the point are not restored, and groups may repeat what they have read since.",
+            "A group that is not listed gets no position, so its consumers may begin where auto.offset.reset says.",
         ]
         lines += plan.warnings
         return lines.map { "\($0.printable)\n" }.joined()
