@@ -31,6 +31,8 @@ class Network:
 
     def __exit__(self, *_):
         for machine in self.machines:
+            # Sockets with unsent bytes keep a deleted namespace alive, and the next network needs its link's name.
+            subprocess.run(["ip", "link", "delete", machine.name], capture_output=True)
             subprocess.run(["ip", "netns", "delete", machine.name], capture_output=True)
         subprocess.run(["ip", "link", "delete", self.name], capture_output=True)
 

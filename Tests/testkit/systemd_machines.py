@@ -168,7 +168,7 @@ class Workstation:
         assert done.returncode == 0, f"{script}\n{done.stdout}"
         return done.stdout
 
-    def refusal(self, script):
+    def refusal(self, script, status=1):
         done = self.attempt(script)
-        assert done.returncode == 1, f"{script}\n{done.stdout}"
+        assert done.returncode == status, f"{script}\n{done.stdout}"
         return done.stdout

@@ -298,7 +298,7 @@ def test_two_replaced_machines_return_with_a_majority_of_the_former_etcd(product
     for new in (M4, M5):
         production.machines[new].create()
     reset, recover = documented("RECOVERY", "Two machines are lost")
-    assert f"{M1}, {M2} cannot be reached" in production.refusal(reset)
+    assert f"{M1}, {M2} cannot be reached" in production.refusal(reset, status=2)
     production.run(f"{reset.strip()} --yes\n{recover}")
     production.count("the loss of two machines")
     for old in pair:
