@@ -163,13 +163,13 @@ RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
 # Gives the second argument if PARTS selects the part in the first one. PARTS may also have options of the runner.
 for_part = $(if $(filter $(1),$(or $(filter-out --%,$(PARTS)),$(1))),$(2))
 
-GATE_TOOLS := java-packages download-seaweedfs .build/examples/messaging/installed
+GATE_TOOLS := java-packages download-seaweedfs .build/examples/messaging/installed $(MKDOCS_HOME)/installed
 
 test: test-tools $(if $(WITH_GATE),$(GATE_TOOLS)) ## Install what is missing, then lint and run the quick tests, with real clients (WITH_GATE=1: also what CI adds)
 	$(RUN_TIER) $(if $(WITH_GATE),gate,quick) $(PARTS)
 
 nightly: ## Run all long tests, sanitizers, fuzzers and simulations, with a random seed (hours)
-nightly: test-tools java-packages client-tools console-tools container-tools all-examples download-opensearch download-seaweedfs \
+nightly: test-tools java-packages client-tools console-tools container-tools manual-tools all-examples download-opensearch download-seaweedfs \
 		$(call for_part,containers,rehearsal-tools) $(call for_part,arm64,arm64-tools) $(call for_part,acceptance,build-earlier) \
 		$(call for_part,benchmarks,benchmark-tools) $(call for_part,drills,drill-tools)
 	$(RUN_TIER) nightly $(PARTS)
@@ -239,7 +239,7 @@ bench: build kafka-home java-packages .build/bench/installed ## Measure producer
 
 # ---- Sources and documents ----
 
-.PHONY: format lint generate client-docs compatibility
+.PHONY: format lint generate docs client-docs compatibility
 
 SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests Benchmarks/client Benchmarks/streams Examples/payments/Package.swift Examples/payments/Sources
 
@@ -255,6 +255,10 @@ lint: $(RUFF) ## Check the format of the Swift and Python sources, and lint the 
 
 generate: toolchain build-packages ## Write the Swift files of the protocol's messages from Tools/MessageGenerator
 	swift run MessageGenerator
+
+docs: manual-tools $(if $(MARTLET_BINARY),,build-development) ## Build the manual in .build/manual, and check its links
+	PYTHONPATH=Tests $(MKDOCS_HOME)/bin/python -B -m mkdocs build -f Tools/Manual/mkdocs.yml
+	@echo 'To read it on http://localhost:8000, run: python3 -m http.server --bind localhost --directory .build/manual'
 
 DOCUMENTED_PRODUCTS := MartletClient MartletAdmin MartletSchemas MartletStreams
 

@@ -99,6 +99,27 @@ $(RUFF):
 	python3 -m venv $(RUFF_HOME)
 	$(RUFF_HOME)/bin/$(PIP_INSTALL) ruff==$(RUFF_VERSION)
 
+# ---- The manual ----
+
+.PHONY: manual-tools
+
+MKDOCS_HOME := .build/mkdocs
+MERMAID := .build/mermaid/mermaid.min.js
+
+# Without micromamba the site has no copy of Mermaid, and the reader's browser downloads one.
+manual-tools: $(MKDOCS_HOME)/installed $(if $(shell command -v micromamba),$(MERMAID))
+
+$(MKDOCS_HOME)/installed: Tools/Manual/requirements.txt
+	$(call install,python3-venv)
+	$(create_environment)
+
+# Debian 12 has no package of Mermaid. This program contains the script, and writes it into the folder of a book.
+$(MERMAID):
+	rm -rf $(@D)
+	micromamba create -q -y -p $(abspath $(@D)) -c conda-forge mdbook-mermaid=0.17.0
+	touch $(@D)/book.toml
+	$(@D)/bin/mdbook-mermaid install $(@D)
+
 # ---- Servers and data for tests ----
 
 .PHONY: download-kafka download-etcd download-opensearch download-connect download-seaweedfs kafka-home kafka-messages

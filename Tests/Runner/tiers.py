@@ -51,7 +51,7 @@ ACCEPTANCE_FILES = {
     "migration": ["test_migration*.py", "test_import.py", "test_mirrors_export.py", "test_mirrors_sources.py"],
     "drills": ["test_drills.py"],
     "packaging": ["test_installed.py"],
-    "console": ["test_console*.py", "test_single_sign_on_in_browser.py", "test_http_api_schemathesis.py"],
+    "console": ["test_console*.py", "test_*_in_browser.py", "test_http_api_schemathesis.py"],
     "client": ["test_swift_client.py", "test_swift_streams.py"],
     "bounds": ["test_*bounds.py", "test_fuzz.py"],
     "mixed": ["test_mixed.py"],

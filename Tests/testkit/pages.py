@@ -1,10 +1,23 @@
-"""Finds the code blocks of the documents, and runs them as a reader does."""
+"""Finds the headings and the code blocks of the documents, and runs the blocks as a reader does."""
 
 import os
 import re
 import subprocess
 
 from testkit.paths import BINARY, ROOT
+
+
+def prose(page):
+    return re.sub(r"(?ms)^```.*?^```", "", page.read_text())
+
+
+def anchor_of(heading):
+    """The anchor that GitHub gives to a heading."""
+    return re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
+
+
+def anchors(page):
+    return {anchor_of(heading) for heading in re.findall(r"(?m)^#+ (.*)", prose(page))}
 
 
 def code_blocks(page, heading=None):

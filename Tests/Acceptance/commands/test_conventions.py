@@ -7,6 +7,7 @@ import pytest
 
 from testkit import backups, mirrors
 from testkit.cli import Commands, call, martlet, run
+from testkit.command_help import all_helps, subcommands
 from testkit.paths import ROOT
 from testkit.waiting import wait_until
 
@@ -26,22 +27,10 @@ CHANGES_OF_MEMBERSHIP = {"machine add", "machine remove", "cluster remove"}
 PREVIEWS_BY_DEFAULT = {"replay", "group redrive", "group reset-offsets", "acl suggest"}
 
 
-def walk(*path):
-    """Yields the name and the help of each command below a path."""
-    text = martlet("help", *path, status=0).stdout
-    listing = text.partition("\nCommands:\n")[2].split("\n\n")[0]
-    if not listing:
-        yield " ".join(path), text
-    for name in re.findall(r"^  (\S+)", listing, re.MULTILINE):
-        yield from walk(*path, name)
-
-
 @pytest.fixture(scope="module")
 def helps():
-    found = dict(walk())
+    found = {" ".join(words): text for words, text in all_helps().items() if not subcommands(text)}
     assert {"server", "topic create"} < found.keys()
-    # An option selects this form of the command, which has a help of its own.
-    found["remote restore --topic t"] = martlet("remote", "restore", "--topic", "t", "--help", status=0).stdout
     return found
 
 

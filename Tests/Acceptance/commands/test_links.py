@@ -5,6 +5,7 @@ from collections import Counter
 
 import pytest
 
+from testkit.pages import anchors, prose
 from testkit.paths import ROOT
 
 pytestmark = pytest.mark.martlet
@@ -29,10 +30,6 @@ def repository_files():
         yield from files_in(ROOT / folder)
 
 
-def prose(page):
-    return re.sub(r"(?ms)^```.*?^```", "", page.read_text())
-
-
 def links(page):
     """The file and the anchor of each link into the repository. The anchor may be empty."""
     text = re.sub(r"`[^`\n]*`", "", prose(page))
@@ -40,15 +37,9 @@ def links(page):
     return [(page.parent / (path or page.name), anchor) for path, anchor in found]
 
 
-def anchors(page):
-    """Those that GitHub gives to the headings."""
-    headings = re.findall(r"(?m)^#+ (.*)", prose(page))
-    return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
-
-
 def test_the_index_names_every_page_once():
     listed = Counter(links(DOCS / "README.md"))
-    pages = {*DOCS.glob("*.md"), *DOCS.glob("*/*.md")}
+    pages = set(DOCS.rglob("*.md"))
     assert pages - {page for page, _ in listed} == set()
     assert [link for link, times in listed.items() if times > 1] == []
 

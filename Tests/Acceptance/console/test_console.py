@@ -5,7 +5,6 @@ import contextlib
 import itertools
 import json
 import re
-import shutil
 import subprocess
 
 import pytest
@@ -40,13 +39,6 @@ HOSTILE = [
 on_one = pytest.mark.parametrize("site", ["one"], indirect=True)
 on_three = pytest.mark.parametrize("site", ["three"], indirect=True)
 serial_numbers = itertools.count(100)
-
-
-@pytest.fixture(scope="module")
-def browser():
-    playwright = pytest.importorskip("playwright.sync_api", reason="there is no Playwright: make console-tools")
-    with playwright.sync_playwright() as driver:
-        yield driver.chromium.launch(executable_path=shutil.which("chromium") or pytest.skip("there is no chromium"))
 
 
 @pytest.fixture(scope="module")

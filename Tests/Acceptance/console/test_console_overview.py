@@ -1,6 +1,5 @@
 """The overview, the cluster's name and colour, and the lag history, in Chromium."""
 
-import shutil
 from types import SimpleNamespace
 
 import pytest
@@ -17,13 +16,6 @@ COLORS = ["red", "orange", "yellow", "green", "blue", "purple", "gray"]
 MINUTE = 60_000
 # 2026-03-10 09:00 in Seoul, the time zone of the browser.
 MORNING = 1_773_100_800_000
-
-
-@pytest.fixture(scope="module")
-def browser():
-    playwright = pytest.importorskip("playwright.sync_api", reason="there is no Playwright: make console-tools")
-    with playwright.sync_playwright() as driver:
-        yield driver.chromium.launch(executable_path=shutil.which("chromium") or pytest.skip("there is no chromium"))
 
 
 @pytest.fixture

@@ -4,7 +4,6 @@ import base64
 import itertools
 import json
 import re
-import shutil
 import struct
 
 import pytest
@@ -20,13 +19,6 @@ NEW_YEAR_2020 = 1_577_836_800_000
 PHONE = {"width": 400, "height": 850}
 FAILED_ABOVE_500 = 'total > 500 && status == "failed"'
 serial_numbers = itertools.count()
-
-
-@pytest.fixture(scope="module")
-def browser():
-    playwright = pytest.importorskip("playwright.sync_api", reason="there is no Playwright: make console-tools")
-    with playwright.sync_playwright() as driver:
-        yield driver.chromium.launch(executable_path=shutil.which("chromium") or pytest.skip("there is no chromium"))
 
 
 @pytest.fixture(scope="module")

@@ -4,7 +4,6 @@ Three brokers are behind nginx, under a path. A login begins at the first broker
 """
 
 import contextlib
-import shutil
 from urllib.parse import parse_qsl, urlsplit
 
 import pytest
@@ -17,13 +16,6 @@ from testkit.secured import password_of
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 SINGLE_SIGN_ON = "Log in with single sign-on"
-
-
-@pytest.fixture(scope="module")
-def browser():
-    playwright = pytest.importorskip("playwright.sync_api", reason="there is no Playwright: make console-tools")
-    with playwright.sync_playwright() as driver:
-        yield driver.chromium.launch(executable_path=shutil.which("chromium") or pytest.skip("there is no chromium"))
 
 
 @pytest.fixture(scope="module")
