@@ -9,4 +9,11 @@ def shifted_clock(shift):
     The program faketime would be the process's parent, so only its library is used.
     """
     library = subprocess.check_output(["faketime", "-m", "now", "printenv", "LD_PRELOAD"], text=True).strip()
-    return {"LD_PRELOAD": library, "FAKETIME": shift, "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1"}
+    return {
+        "LD_PRELOAD": library,
+        "FAKETIME": shift,
+        "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+        "NO_FAKE_STAT": "1",
+        # Without this variable the library adds it, and a Swift program then no longer finds its arguments.
+        "FAKETIME_SHARED": "/none /none",
+    }

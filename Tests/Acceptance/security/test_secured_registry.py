@@ -2,13 +2,16 @@
 
 import contextlib
 import re
+import shutil
 import socket
 import ssl
+import subprocess
 
 import pytest
 from confluent_kafka.schema_registry import Schema, SchemaRegistryClient, SchemaRegistryError
 
 from testkit import brokers, sasl
+from testkit.certificates import Identity
 from testkit.registries import Registry, avro, referring
 from testkit.reserved_ports import reserve_ports
 from testkit.secured import AUTHORIZER, Secured, password_of, trusting
@@ -246,3 +249,25 @@ def test_unfinished_requests_take_bounded_memory_and_lock_nobody_out(broker):
                 )
             assert broker.resident_bytes() - before < 250 << 20
         assert Caller(broker, "reader").get("/subjects")
+
+
+def test_a_trust_store_replaces_the_authorities_of_the_system(broker, tmp_path):
+    system = tmp_path / "certs"
+    system.mkdir()
+    shutil.copy(broker.authority.chain_file, system / "authority.pem")
+    subprocess.run(["openssl", "rehash", system], check=True)
+    mounted = [
+        "unshare",
+        "--map-root-user",
+        "--mount",
+        "sh",
+        "-ec",
+        f'mount --bind {system} /etc/ssl/certs; "$@"',
+        "sh",
+    ]
+    if subprocess.run([*mounted, "true"]).returncode != 0:
+        pytest.skip("it needs a mount namespace")
+    settings = broker.client() | {"ssl.ca.location": Identity(tmp_path, "CN=other").chain_file}
+    command = [broker.binary, "schema", "list", "--registry", broker.https, "--command-config", broker.file(settings)]
+    refused = subprocess.run([*mounted, *command], capture_output=True, text=True)
+    assert refused.returncode != 0 and "certificate" in refused.stderr
