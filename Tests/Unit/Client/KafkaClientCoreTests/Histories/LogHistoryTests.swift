@@ -28,7 +28,7 @@ enum ReaderOutcome {
     case repeats
     /// It stops with an error.
     case fails
-    /// It leaves out records, and does not notice. docs/start/RELIABILITY.md lists each of these as a known fault.
+    /// It leaves out records, and does not notice. docs/start/KNOWN-FAULTS.md lists each of these.
     case skips
 }
 
