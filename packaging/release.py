@@ -32,6 +32,7 @@ ROOT = Path(__file__).resolve().parents[1]
 # The names of `uname -m`, which the files have, and those of image registries.
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 CHECKSUMS = "SHA256SUMS"
+RUNBOOKS_PLACEHOLDER = "https://martlet.example/runbooks"
 FINAL_VERSION = re.compile(r"(\d+)\.(\d+)\.(\d+)")
 
 # The host has a dot or a port. Otherwise the tools would disagree on whether it is a host or a user of Docker Hub.
@@ -112,11 +113,19 @@ def collect(dists, folder):
             shutil.copy(dist / name, folder)
 
 
+def runbooks_url():
+    """The address of this commit's runbooks. It is known only in a workflow on GitHub."""
+    if "GITHUB_REPOSITORY" not in os.environ:
+        return RUNBOOKS_PLACEHOLDER
+    return "{GITHUB_SERVER_URL}/{GITHUB_REPOSITORY}/blob/{GITHUB_SHA}/docs/operate/RUNBOOKS.md".format_map(os.environ)
+
+
 def package_chart(version, image_repository, folder, scratch):
     """Packages the chart with the release's image as its default. The same sources give the same bytes."""
     chart = shutil.copytree(ROOT / "deploy/helm/martlet", scratch / "chart")
     values = chart / "values.yaml"
-    values.write_text(values.read_text().replace('repository: ""', f'repository: "{image_repository}"', 1))
+    text = values.read_text().replace('repository: ""', f'repository: "{image_repository}"', 1)
+    values.write_text(text.replace(RUNBOOKS_PLACEHOLDER, runbooks_url()))
     # helm copies the times of the files into the archive, and each checkout has other ones.
     for path in [chart, *chart.rglob("*")]:
         os.utime(path, times=(0, 0))

@@ -145,6 +145,14 @@ def test_the_monitor_finds_each_broker_once():
     assert {"name": monitor["endpoints"][0]["port"], "port": 9644} in service["spec"]["ports"]
 
 
+def test_the_alerts_link_to_the_chosen_runbooks():
+    page = "https://wiki.example/runbooks/"
+    settings = f"serviceMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.runbookUrl={page}"
+    (group,) = named("PrometheusRule", render(settings))["martlet"]["spec"]["groups"]
+    for rule in group["rules"]:
+        assert rule["annotations"]["runbook_url"] == f"{page}#{rule['alert'].lower()}"
+
+
 def test_the_alerts_fire_for_this_release_alone(tmp_path):
     settings = "serviceMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.alertLabels.team=data"
     spec = named("PrometheusRule", render(f"{settings},prometheusRule.disabledAlerts[0]=SlowDisk"))["martlet"]["spec"]

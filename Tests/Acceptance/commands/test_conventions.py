@@ -55,6 +55,21 @@ def test_documents_and_messages_use_no_alias():
     assert [file.name for file in files if pattern.search(file.read_text())] == []
 
 
+@pytest.mark.parametrize("page", ["CHECKLIST", "RUNBOOKS", "SIZING"])
+def test_the_commands_and_options_of_a_page_exist(page, helps, options):
+    text = (ROOT / f"docs/operate/{page}.md").read_text()
+    # In "systemctl is-enabled martlet martlet-etcd", both are the names of services.
+    lines = re.findall(r"\bmartlet (?!martlet-etcd)([a-z][^`;&|\n]*)", text)
+    assert lines
+    for line in lines:
+        commands = {command for command in helps if f"{line} ".startswith(f"{command} ")}
+        assert commands, line
+        if line.startswith("remote restore --topic"):
+            commands = {command for command in helps if command.startswith("remote restore --topic")}
+        known = {name for command, name, _, _ in options if command in commands}
+        assert set(re.findall(r"--[\w-]+", line)) <= known, line
+
+
 def test_previews(options):
     def commands_with(*names):
         return {command for command, name, _, _ in options if name in names}

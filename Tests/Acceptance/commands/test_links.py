@@ -63,3 +63,12 @@ def test_every_document_that_a_file_names_exists():
         if path not in INVENTED_PATHS and not (ROOT / path).exists()
     ]
     assert missing == []
+
+
+def test_each_alert_links_to_its_runbook_and_each_runbook_has_an_alert():
+    rules = (DOCS / "operate/prometheus/alerts.yml").read_text()
+    alerts = re.findall(r"- alert: (\w+)", rules)
+    runbooks = re.findall(r"(?m)^### (.*)", prose(DOCS / "operate/RUNBOOKS.md"))
+    assert sorted(runbooks) == sorted(alerts)
+    expected_links = [f"https://martlet.example/runbooks#{alert.lower()}" for alert in alerts]
+    assert re.findall(r"runbook_url: '(.*)'", rules) == expected_links

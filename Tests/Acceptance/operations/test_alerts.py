@@ -39,6 +39,7 @@ MEASUREMENT = 'martlet_broker_demotion_measurement_seconds{instance="a",broker="
 SYMPTOM = 'martlet_broker_symptom_seconds{instance="a",broker="3",symptom="unresponsive"}'
 SICK = {"broker": "3", "symptom": "unresponsive"}
 CERTIFICATE = 'martlet_certificate_end_timestamp_seconds{kind="own"}'
+WAITING = 'martlet_mirror_partitions{mirror="m",state="waiting"}'
 DAY = 86_400
 # The stories of alerts that show their value use this one.
 VALUE = "0.8"
@@ -206,7 +207,7 @@ STORIES = {
     ),
     "a mirror waits for a moment": (
         "MirrorHalted",
-        {'martlet_mirror_partitions{mirror="m",state="waiting"}': "0x5 1x5"},
+        {WAITING: "0x5 1x5"},
         7,
         None,
     ),
@@ -215,6 +216,31 @@ STORIES = {
         {'martlet_mirror_behind_seconds{mirror="m"}': "0+60x20"},
         12,
         {"mirror": "m"},
+    ),
+    "a mirror has not reached its source since a restart": (
+        "MirrorBehind",
+        {'martlet_mirror_behind_seconds{mirror="m"}': "0x10", WAITING: "1x10"},
+        8,
+        {"mirror": "m"},
+    ),
+    "the source of a mirror restarts": ("MirrorBehind", {WAITING: "0x5 1x2"}, 8, None),
+    "a broker runs out of descriptors": (
+        "FewDescriptors",
+        {'process_open_fds{job="martlet"}': "90x20", 'process_max_fds{job="martlet"}': "100x20"},
+        15,
+        {"job": "martlet"},
+    ),
+    "another program runs out of descriptors": (
+        "FewDescriptors",
+        {'process_open_fds{job="other"}': "90x20", 'process_max_fds{job="other"}': "100x20"},
+        15,
+        None,
+    ),
+    "caches fill their budget, which refuses nothing": (
+        "StateBudgetFills",
+        {'martlet_state_used_bytes{kind="caches"}': "70x20", 'martlet_state_limit_bytes{kind="caches"}': "100x20"},
+        17,
+        None,
     ),
     "the bucket is away": ("BackupOld", {"martlet_remote_restore_point_age_seconds": "0+60x30"}, 22, {}),
     "a few points are partial": ("BackupOld", {"martlet_remote_restore_point_age_seconds": "0+60x8 30x22"}, 22, None),
@@ -263,13 +289,13 @@ def test_an_alert_fires_when_it_should(story, tmp_path):
     assert f"- alert: {alert}\n" in rules
     _, _, rule = rules.partition(f"- alert: {alert}\n")
     severity = rule.partition("severity: ")[2].partition("}")[0]
-    summary = rule.partition("summary: '")[2].partition("'}")[0].replace("{{ $value }}", VALUE)
+    summary = rule.partition("summary: '")[2].partition("'\n")[0].replace("{{ $value }}", VALUE)
     for name, value in (labels or {}).items():
         summary = summary.replace(f"{{{{ $labels.{name} }}}}", value)
+    runbook_url = rule.partition("runbook_url: '")[2].partition("'\n")[0]
+    annotations = {"summary": summary, "runbook_url": runbook_url}
     expected = (
-        []
-        if labels is None
-        else [{"exp_labels": {**labels, "severity": severity}, "exp_annotations": {"summary": summary}}]
+        [] if labels is None else [{"exp_labels": {**labels, "severity": severity}, "exp_annotations": annotations}]
     )
     test = tmp_path / "test.yml"
     test.write_text(

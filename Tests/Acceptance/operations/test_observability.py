@@ -1,7 +1,6 @@
 """Metrics as Prometheus sees them, and health as whoever probes it does."""
 
 import json
-import re
 import subprocess
 import threading
 import urllib.error
@@ -118,9 +117,6 @@ def test_alerts_are_rules_that_prometheus_takes():
     assert checked.returncode == 0, checked.stdout + checked.stderr
     text = rules.read_text()
     assert text.count("        for: ") == text.count("- alert: ")
-    shown = re.findall(r"^\| (\w+) \| `(.+)` \| (\w+) \|", (ROOT / "docs/operate/OBSERVABILITY.md").read_text(), re.M)
-    written = re.findall(r"- alert: (\w+)\n +expr: '(.+)'\n +for: (\w+)", text)
-    assert shown == written and shown
 
 
 def test_text_is_what_prometheus_checks(observed):

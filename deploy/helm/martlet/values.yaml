@@ -162,6 +162,8 @@ prometheusRule:
   alertLabels: {}
   # The names of alerts that are left out.
   disabledAlerts: []
+  # The address of the page with the runbooks, to which each alert links. A release has that of its own version.
+  runbookUrl: https://martlet.example/runbooks
 
 # A job that runs before each installation, upgrade and rollback. It refuses to remove brokers that have partitions, and to
 # change etcd.secure. It also makes etcd's secrets if they do not exist.

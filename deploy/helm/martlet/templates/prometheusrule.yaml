@@ -1,7 +1,7 @@
 {{- if .Values.prometheusRule.enabled }}
 {{- $name := include "martlet.name" . }}
 {{- $values := .Values.prometheusRule }}
-{{- $groups := (.Files.Get "files/alerts.yml" | fromYaml).groups }}
+{{- $groups := (.Files.Get "files/alerts.yml" | replace "https://martlet.example/runbooks" $values.runbookUrl | fromYaml).groups }}
 
 {{- /*
 One Prometheus scrapes many programs, and perhaps several releases. So each metric in a rule is restricted to this release.
