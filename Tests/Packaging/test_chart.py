@@ -164,7 +164,8 @@ def test_the_alerts_fire_for_this_release_alone(tmp_path):
     for rule in rules:
         rest = re.sub(r'\w+\{namespace="default",service="martlet"[^}]*\}', "", rule["expr"])
         rest = re.sub(r"\b(by|on|group_left|group_right) \([^)]*\)|\w+\(|\[\w+:?\]", "", rest)
-        assert set(re.findall(r"[a-z]\w*", rest)) <= {"and", "or", "unless", "max", "sum", "count"}, rule["alert"]
+        operators = {"and", "or", "unless", "min", "max", "sum", "count"}
+        assert set(re.findall(r"[a-z]\w*", rest)) <= operators, rule["alert"]
 
     own = {"namespace": "default", "service": "martlet", "job": "martlet"}
     case = {
