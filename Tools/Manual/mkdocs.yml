@@ -29,8 +29,8 @@ theme:
 plugins:
   - search:
       lang: [en, ko]
-      # Dots and underscores separate too, so that a part of a name finds its setting or metric.
-      separator: '[\s\-,:;!?=\[\](){}"/._]+'
+      # A dot within a word does not separate, so the name of a setting is one word.
+      separator: '[\s\-,:;!?=\[\]()"/]+|\.(?!\w)'
 
 markdown_extensions:
   - toc:

@@ -29,14 +29,16 @@ def tab(browser, manual_url):
 
 def test_the_search_finds_a_setting_an_alert_and_a_korean_word(tab):
     tab.goto("/")
+    field = tab.get_by_placeholder("Search")
+    field.click()
     for query, target in [
         ("min.insync.replicas", "#mininsyncreplicas"),
         ("BackupOld", "#backupold"),
-        ("insync", "#mininsyncreplicas"),
         ("파티션", "CONCEPTS.ko/"),
     ]:
-        tab.get_by_placeholder("Search").clear()
-        tab.get_by_placeholder("Search").press_sequentially(query)
+        field.fill(query)
+        # The theme searches whenever a key is released.
+        field.press("End")
         best_page = tab.locator(".md-search-result__item").first
         expect(best_page.locator(f'a[href*="{target}"]').first).to_be_visible()
 
