@@ -145,6 +145,14 @@ def test_the_monitor_finds_each_broker_once():
     assert {"name": monitor["endpoints"][0]["port"], "port": 9644} in service["spec"]["ports"]
 
 
+def test_the_alerts_link_to_the_chosen_runbooks():
+    page = "https://wiki.example/runbooks/"
+    settings = f"serviceMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.runbookUrl={page}"
+    (group,) = named("PrometheusRule", render(settings))["martlet"]["spec"]["groups"]
+    for rule in group["rules"]:
+        assert rule["annotations"]["runbook_url"] == f"{page}#{rule['alert'].lower()}"
+
+
 def test_the_alerts_fire_for_this_release_alone(tmp_path):
     settings = "serviceMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.alertLabels.team=data"
     spec = named("PrometheusRule", render(f"{settings},prometheusRule.disabledAlerts[0]=SlowDisk"))["martlet"]["spec"]
@@ -156,7 +164,8 @@ def test_the_alerts_fire_for_this_release_alone(tmp_path):
     for rule in rules:
         rest = re.sub(r'\w+\{namespace="default",service="martlet"[^}]*\}', "", rule["expr"])
         rest = re.sub(r"\b(by|on|group_left|group_right) \([^)]*\)|\w+\(|\[\w+:?\]", "", rest)
-        assert set(re.findall(r"[a-z]\w*", rest)) <= {"and", "or", "unless", "max", "sum", "count"}, rule["alert"]
+        operators = {"and", "or", "unless", "min", "max", "sum", "count"}
+        assert set(re.findall(r"[a-z]\w*", rest)) <= operators, rule["alert"]
 
     own = {"namespace": "default", "service": "martlet", "job": "martlet"}
     case = {

@@ -7,6 +7,7 @@ import pytest
 
 from testkit import backups, mirrors
 from testkit.cli import Commands, call, martlet, run
+from testkit.command_help import all_helps, subcommands
 from testkit.paths import ROOT
 from testkit.waiting import wait_until
 
@@ -26,22 +27,10 @@ CHANGES_OF_MEMBERSHIP = {"machine add", "machine remove", "cluster remove"}
 PREVIEWS_BY_DEFAULT = {"replay", "group redrive", "group reset-offsets", "acl suggest"}
 
 
-def walk(*path):
-    """Yields the name and the help of each command below a path."""
-    text = martlet("help", *path, status=0).stdout
-    listing = text.partition("\nCommands:\n")[2].split("\n\n")[0]
-    if not listing:
-        yield " ".join(path), text
-    for name in re.findall(r"^  (\S+)", listing, re.MULTILINE):
-        yield from walk(*path, name)
-
-
 @pytest.fixture(scope="module")
 def helps():
-    found = dict(walk())
+    found = {" ".join(words): text for words, text in all_helps().items() if not subcommands(text)}
     assert {"server", "topic create"} < found.keys()
-    # An option selects this form of the command, which has a help of its own.
-    found["remote restore --topic t"] = martlet("remote", "restore", "--topic", "t", "--help", status=0).stdout
     return found
 
 
@@ -64,6 +53,21 @@ def test_documents_and_messages_use_no_alias():
     pattern = re.compile(rf"martlet ({'|'.join(ALIASES)})\b")
     files = [*ROOT.glob("README*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("Sources/**/*.swift")]
     assert [file.name for file in files if pattern.search(file.read_text())] == []
+
+
+@pytest.mark.parametrize("page", ["CHECKLIST", "RUNBOOKS", "SIZING"])
+def test_the_commands_and_options_of_a_page_exist(page, helps, options):
+    text = (ROOT / f"docs/operate/{page}.md").read_text()
+    # In "systemctl is-enabled martlet martlet-etcd", both are the names of services.
+    lines = re.findall(r"\bmartlet (?!martlet-etcd)([a-z][^`;&|\n]*)", text)
+    assert lines
+    for line in lines:
+        commands = {command for command in helps if f"{line} ".startswith(f"{command} ")}
+        assert commands, line
+        if line.startswith("remote restore --topic"):
+            commands = {command for command in helps if command.startswith("remote restore --topic")}
+        known = {name for command, name, _, _ in options if command in commands}
+        assert set(re.findall(r"--[\w-]+", line)) <= known, line
 
 
 def test_previews(options):

@@ -5,6 +5,7 @@ from collections import Counter
 
 import pytest
 
+from testkit.pages import anchors, prose
 from testkit.paths import ROOT
 
 pytestmark = pytest.mark.martlet
@@ -29,10 +30,6 @@ def repository_files():
         yield from files_in(ROOT / folder)
 
 
-def prose(page):
-    return re.sub(r"(?ms)^```.*?^```", "", page.read_text())
-
-
 def links(page):
     """The file and the anchor of each link into the repository. The anchor may be empty."""
     text = re.sub(r"`[^`\n]*`", "", prose(page))
@@ -40,15 +37,9 @@ def links(page):
     return [(page.parent / (path or page.name), anchor) for path, anchor in found]
 
 
-def anchors(page):
-    """Those that GitHub gives to the headings."""
-    headings = re.findall(r"(?m)^#+ (.*)", prose(page))
-    return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
-
-
 def test_the_index_names_every_page_once():
     listed = Counter(links(DOCS / "README.md"))
-    pages = {*DOCS.glob("*.md"), *DOCS.glob("*/*.md")}
+    pages = set(DOCS.rglob("*.md"))
     assert pages - {page for page, _ in listed} == set()
     assert [link for link, times in listed.items() if times > 1] == []
 
@@ -72,3 +63,12 @@ def test_every_document_that_a_file_names_exists():
         if path not in INVENTED_PATHS and not (ROOT / path).exists()
     ]
     assert missing == []
+
+
+def test_each_alert_links_to_its_runbook_and_each_runbook_has_an_alert():
+    rules = (DOCS / "operate/prometheus/alerts.yml").read_text()
+    alerts = re.findall(r"- alert: (\w+)", rules)
+    runbooks = re.findall(r"(?m)^### (.*)", prose(DOCS / "operate/RUNBOOKS.md"))
+    assert sorted(runbooks) == sorted(alerts)
+    expected_links = [f"https://martlet.example/runbooks#{alert.lower()}" for alert in alerts]
+    assert re.findall(r"runbook_url: '(.*)'", rules) == expected_links
