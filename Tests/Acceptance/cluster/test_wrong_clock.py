@@ -2,6 +2,7 @@
 
 import pytest
 
+from testkit.brokers import StartFailed
 from testkit.cli import martlet
 from testkit.clocks import shifted_clock
 from testkit.clusters import Cluster
@@ -10,18 +11,44 @@ from testkit.waiting import wait_until
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 
+def start_with_clock(broker, shift):
+    broker.prefix = ["env", *[f"{name}={value}" for name, value in shifted_clock(shift).items()]]
+    broker.start()
+
+
+def test_a_broker_does_not_start_until_its_clock_is_corrected(tmp_path):
+    with Cluster(tmp_path, {}) as cluster:
+        wrong = cluster.brokers[0]
+        assert wrong.stop() == 0
+        for shift, direction in ("+365d", "ahead of"), ("-365d", "behind"):
+            with pytest.raises(StartFailed, match=f"minutes {direction} those of 2 running brokers"):
+                start_with_clock(wrong, shift)
+        start_with_clock(wrong, "+0d")
+
+
+def test_one_wrong_clock_keeps_no_other_broker_out(tmp_path):
+    with Cluster(tmp_path, {}) as cluster:
+        wrong, second, third = cluster.brokers
+        for broker in cluster.brokers:
+            assert broker.stop() == 0
+        start_with_clock(wrong, "+365d")
+        # The second broker finds only the wrong clock, and the third finds two that disagree.
+        second.start()
+        third.start()
+
+
 def test_a_broker_that_starts_in_the_future_deletes_nothing_early(tmp_path):
-    settings = {"log.initial.task.delay.ms": 10_000, "log.retention.check.interval.ms": 200}
+    settings = {"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 200}
     with Cluster(tmp_path, settings) as cluster:
         wrong = cluster.brokers[0]
         for topic, replicas in ("kept", "2,1,3"), ("expired", "1"):
             cluster.call("topic", "create", topic, "--partitions", "1")
             cluster.call("cluster", "move", f"{topic}:0", "--to", replicas)
         cluster.call("config", "set", "--topic", "expired", "retention.ms=1")
+        cluster.call("config", "set", "--topic", "kept", "retention.ms=600000")
         martlet("produce", "kept", broker=cluster, input="record\n", status=0)
         assert wrong.stop() == 0
-        wrong.prefix = ["env", *[f"{name}={value}" for name, value in shifted_clock("+365d").items()]]
-        wrong.start()
+        start_with_clock(wrong, "+14m")
         cluster.heal()
         cluster.call("cluster", "move", "kept:0", "--to", "1,2,3")
 

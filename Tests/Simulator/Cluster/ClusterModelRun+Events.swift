@@ -71,7 +71,9 @@ extension ClusterModelRun {
         case .clockJumps:
             guard member.hasStarted else { return }
             world.change { $0.hasClockJumped = true }
-            member.broker?.setClockError(.seconds(generator.chance(0.5) ? -1_800 : 30 * 86_400))
+            let jump = Interval.seconds(generator.chance(0.5) ? -1_800 : 30 * 86_400)
+            // Each clock has its own error. If all running brokers agreed on a wrong time, no other could start.
+            member.broker?.setClockError(jump - .seconds(180 * Int64(member.id)))
         }
     }
 

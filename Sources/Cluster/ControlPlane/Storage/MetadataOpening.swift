@@ -89,9 +89,17 @@ struct MetadataOpening {
     private func openCluster(_ settings: ClusterSettings) throws(StartupError) {
         try ClusterOpening(context: context, settings: settings, loop: loop, jobs: jobs).run { opened in
             switch opened {
-            case .success(let store): adopt(store.metadataLog, follower: store.follower, place: .etcd(store))
+            case .success(let store): adopt(store)
             case .failure(let error): completion(.failure(error))
             }
+        }
+    }
+
+    /// Uses the metadata of a cluster, unless this machine's clock is far from the other brokers'.
+    private func adopt(_ store: ClusterStore) {
+        ClockCheck(context: context, loop: loop).run(in: store.follower.image) { error in
+            if let error { return completion(.failure(error)) }
+            adopt(store.metadataLog, follower: store.follower, place: .etcd(store))
         }
     }
 
