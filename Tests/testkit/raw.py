@@ -31,7 +31,7 @@ class Raw:
     def receive(self):
         """The correlation id and the values of the next response."""
         response = self.read_frame()
-        api, version = self.in_flight.pop(int.from_bytes(response[:4], "big"))
+        api, version = self.in_flight.pop(int.from_bytes(response[:4], "big", signed=True))
         return wire.CODEC.decode_response(api, version, response)
 
     def call(self, api, version, **values):

@@ -9,7 +9,7 @@ import struct
 
 import pytest
 
-from testkit import consoles
+from testkit import aging, consoles
 from testkit.consoles import Console, expect
 from testkit.http_api import Api
 from testkit.registries import protobuf
@@ -89,6 +89,20 @@ def test_a_newcomer_finds_the_newest_failed_order_above_500(console):
     console.main.locator(".coverage summary").click()
     expect(console.main.locator(".coverage tbody td")).to_have_text("0 0 300 1 0 300 2 0 300".split())
     console.site.shell(console.main.locator(".coverage .command code").text_content() + " | wc -l | grep -x 199")
+
+
+@pytest.mark.parametrize("limit", [2**32, 2**53])
+def test_large_offsets_are_shown_exactly(browser, tmp_path, limit):
+    offsets = range(limit - 2, limit + 2)
+    with consoles.open_broker(tmp_path) as site:
+        (broker,) = site.brokers
+        site.create("old")
+        broker.stop()
+        aging.write_log(broker, "old", [offsets])
+        broker.start()
+        with Console(browser, site) as console:
+            console.open("topics", "old")
+            expect(cells(console, 3)).to_have_text([str(offset) for offset in reversed(offsets)])
 
 
 def test_each_example_is_a_valid_filter(console):

@@ -7,7 +7,7 @@ import pytest
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from testkit import backups
+from testkit import aging, backups, transaction_protocol, transactions
 from testkit.backups import TIERED, await_recovery, checkpoint, produce, values
 from testkit.cli import call, run
 from testkit.clients import create_topic
@@ -200,6 +200,24 @@ def test_an_unclean_election_tears_no_transaction(backup, tmp_path, commits_firs
                 writer.commit_transaction(60)
         expected = ["debit", "credit"] if commits_first else []
         wait_until(lambda: values(other, "debits") + values(other, "credits") == expected)
+
+
+@pytest.mark.nightly
+def test_a_lost_commit_marker_is_written_again_after_the_producer_has_got_a_new_id(make_broker, backup):
+    broker = make_broker(settings=backup.settings).start()
+    create_topic(broker, "t", 2)
+    aging.use_epochs(broker, "shop", next_epoch=aging.LAST_EPOCH)
+    writer = transaction_protocol.Producer(broker, version=2, name="shop")
+    writer.write("paid", partitions=(0, 1))
+    checkpoint(broker)
+    writer.finish(commit=True)
+    assert writer.epoch == 0
+    transactions.wait_for_state(broker, "shop", "CompleteCommit")
+    broker.kill()
+    shutil.rmtree(broker.data / "t-0")
+
+    await_recovery(broker.start())
+    assert [values(broker, "t", partition) for partition in (0, 1)] == [["paid"], ["paid"]]
 
 
 @pytest.mark.nightly

@@ -123,8 +123,10 @@ def test_a_transaction_ends_when_a_full_disk_has_space_again(make_broker, small_
     assert transactions.read_settled(broker, "t") == ["a", "b"]
 
 
-def test_a_batch_does_not_overtake_one_that_could_not_be_verified(make_broker):
+@pytest.mark.parametrize("sequence", [0, 2**31 - 1])
+def test_a_batch_does_not_overtake_one_that_could_not_be_verified(make_broker, sequence):
     producer = Producer(make_broker("elsewhere").start())
+    producer.sequences[0] = sequence
     broker = make_broker().start()
     clients.create_topic(broker, "t")
     peer, first = Peer(broker), producer.produce("first")
@@ -132,7 +134,7 @@ def test_a_batch_does_not_overtake_one_that_could_not_be_verified(make_broker):
     here = Producer(broker)
     assert here.id == producer.id
     here.add_partitions().done(here.peer)
-    here.sequences[0] = 1
+    here.sequences[0] = (sequence + 1) % 2**31
     second = here.produce("second")
     assert [request.errors(peer) for request in (second, first, second)] == [{protocol.OUT_OF_ORDER}, set(), set()]
 

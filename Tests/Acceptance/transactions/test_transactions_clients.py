@@ -6,7 +6,7 @@ import subprocess
 import pytest
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
-from testkit import clients, groups, raw, record_batches, transactions
+from testkit import aging, clients, groups, raw, record_batches, transactions
 from testkit.transactional_clients import AIOKafka, Confluent, Java, JavaError, KafkaPython, begin_with
 from testkit.transactions import call, described, read_settled, wait_for_state
 from testkit.waiting import wait_until
@@ -52,6 +52,23 @@ def stored_epochs(broker):
     for _, _, size in record_batches.batch_spans(batches):
         yield struct.unpack_from(">h", batches, at + 51)[0]
         at += size
+
+
+@pytest.mark.martlet
+@pytest.mark.nightly
+@pytest.mark.parametrize("kind", [*PYTHON_CLIENTS, Java])
+def test_a_producer_gets_a_new_id_when_its_epochs_are_used_up(broker, make, kind):
+    """Java's producer uses an epoch for each transaction, and the others one for each instance."""
+    aging.use_epochs(broker, "writer", next_epoch=aging.LAST_EPOCH)
+    first_id = described(broker, "writer")["producerId"]
+    producer = make(kind)
+    begin_with(producer, "t", "first").commit()
+    begin_with(producer, "t", "second").commit()
+    begin_with(producer, "t", "fenced")
+    begin_with(make(kind), "t", "third").commit()
+    assert described(broker, "writer")["producerId"] != first_id
+    assert read_settled(broker.restart_after_kill(), "t") == ["first", "second", "third"]
+    assert next(stored_epochs(broker)) == aging.LAST_EPOCH
 
 
 @pytest.mark.parametrize("kind", [*PYTHON_CLIENTS, pytest.param(Java, marks=pytest.mark.gate)])
