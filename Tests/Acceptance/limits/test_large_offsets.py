@@ -84,7 +84,7 @@ def test_reading_seeking_and_recovery(broker, log):
     log.check(broker.restart_after_kill())
     for offset in log.offsets:
         assert consume(broker, "--from", str(offset), "--count", "1") == [offset]
-    assert consume(broker, "--last", "9") == log.offsets[-9:]
+    assert consume(broker, "--last", "100") == log.offsets
     records = Api(broker).read(TOPIC, order="oldest")
     assert column(records, "offset") == log.offsets
     assert column(Api(broker).read(TOPIC, order="newest"), "offset") == log.offsets[::-1]
@@ -98,6 +98,17 @@ def test_reading_seeking_and_recovery(broker, log):
     broker.stop()
     martlet("log", "verify", broker.data, status=0)
     assert consume(broker.start(), "--until-end") == log.offsets[-2:]
+
+
+@pytest.mark.nightly
+def test_pages_pass_gaps_around_many_records(make_broker):
+    broker = make_broker(settings=SETTINGS).start()
+    create_topic(broker, TOPIC)
+    log = Log([[0, *range(2**31, 2**31 + 12_000), 2**32 - 1]])
+    log.install(broker)
+    for order, offsets in ("oldest", log.offsets), ("newest", log.offsets[::-1]):
+        page = Api(broker).get(f"/topics/{TOPIC}/records", order=order, limit=3)
+        assert column(page["records"], "offset") == offsets[:3]
 
 
 def test_groups(broker, log):

@@ -39,8 +39,8 @@ package struct PageReader {
             read(next, copy: copy, completion: completion)
         }
         scan(wanted, completion: scanned) { record, partition in
-            guard filter?.matches(record, in: partition) != false else { return }
-            next.add(RecordMerge.Entry(record, in: partition))
+            if filter?.matches(record, in: partition) != false { next.add(RecordMerge.Entry(record, in: partition)) }
+            return next.countRecord(in: partition)
         }
     }
 
@@ -55,20 +55,21 @@ package struct PageReader {
         var copies = [Copy?](repeating: nil, count: entries.count)
         scan(ranges, completion: { completion($0.map { copies.compactMap(\.self) }) }) { record, partition in
             if let index = indexes[partition]?[record.offset] { copies[index] = copy(record, partition) }
+            return true
         }
     }
 
+    /// - Parameter visit: returns false to end the scan.
     private func scan(
         _ ranges: OffsetRanges, completion: @escaping AdminCompletion<Void>,
-        visit: @escaping (ConsumedRecord, TopicPartition) -> Void
+        visit: @escaping (ConsumedRecord, TopicPartition) -> Bool
     ) {
         var timer: ClientTimer?
         let fetchBytes = RangeReader.fetchBytes(for: ranges)
         let logRanges = selection?.logRanges(ranges) ?? ranges.mapValues(LogRange.unverified)
-        let reader = RangeReader(logRanges, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes) {
-            visit($0, $1)
-            return true
-        } completion: { result in
+        let reader = RangeReader(
+            logRanges, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes, visit: visit
+        ) { result in
             guard let timer else { return }
             client.loop.cancel(timer)
             completion(result)

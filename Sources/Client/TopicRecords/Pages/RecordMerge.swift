@@ -3,6 +3,9 @@ import MartletKafkaClientCore
 
 /// Chooses the oldest or the newest records of several partitions by time, and keeps the order within each. It says what has to
 /// be read, in windows that double, because compaction, transactions and filters leave unknown gaps.
+///
+/// An old compacted log has gaps of billions of offsets, so a window keeps doubling while it has few records. Such a wide
+/// window can reach a dense part of the log. The round is then abandoned, and repeated with narrower windows.
 package struct RecordMerge {
     package enum Order: String, CaseIterable { case oldest, newest }
 
@@ -19,9 +22,14 @@ package struct RecordMerge {
         /// Read and not chosen yet; the next one is the last.
         var candidates: [Entry] = []
         var window: Int64
+
+        var hasWideWindow: Bool { window > RecordMerge.maximumDenseWindow }
     }
 
-    private static let maximumWindow: Int64 = 1 << 20
+    /// A window of up to so many offsets is read to its end, however many records it has.
+    private static let maximumDenseWindow: Int64 = 1 << 20
+    private static let maximumWideWindow: Int64 = 1 << 40
+    private static let maximumRecordsOfWideWindow = 10_000
 
     package private(set) var chosen: [Entry] = []
     private let order: Order
@@ -29,13 +37,16 @@ package struct RecordMerge {
     private var bytesLeft: Int
     private var sources: [Source]
     private var found: [TopicPartition: [Entry]] = [:]
+    /// The records that were read in this round, including those that a filter has left out.
+    private var readCounts: [TopicPartition: Int] = [:]
+    private var isRoundAbandoned = false
 
     /// - Parameter maximumBytes: the record that exceeds it is the last.
     package init(_ ranges: OffsetRanges, _ order: Order, limit: Int, maximumBytes: Int = .max) {
         self.order = order
         self.limit = limit
         bytesLeft = maximumBytes
-        let window = min(Int64(limit / max(ranges.count, 1)), Self.maximumWindow) + 1
+        let window = min(Int64(limit / max(ranges.count, 1)), Self.maximumDenseWindow - 1) + 1
         sources = ranges.sorted { $0.key < $1.key }.map { Source(partition: $0, unread: $1, window: window) }
     }
 
@@ -58,6 +69,18 @@ package struct RecordMerge {
         return Dictionary(uniqueKeysWithValues: ranges.filter { !$1.isEmpty })
     }
 
+    /// Counts a record of `wanted`, whether it is added or not.
+    ///
+    /// - Returns: false if the round is abandoned. The rest of `wanted` is not read then.
+    mutating func countRecord(in partition: TopicPartition) -> Bool {
+        let count = readCounts[partition, default: 0] + 1
+        readCounts[partition] = count
+        if count == Self.maximumRecordsOfWideWindow {
+            isRoundAbandoned = sources.contains { $0.partition == partition && $0.hasWideWindow }
+        }
+        return !isRoundAbandoned
+    }
+
     /// Takes a record of `wanted`; those of a partition come by ascending offset. Only as many are kept as could be chosen.
     mutating func add(_ entry: Entry) {
         let count = found[entry.partition]?.count ?? 0
@@ -66,8 +89,10 @@ package struct RecordMerge {
         found[entry.partition, default: []].append(entry)
     }
 
-    /// Chooses as far as it can, after all of `wanted` has been read.
+    /// Chooses as far as it can, after all of `wanted` has been read or the round was abandoned.
     mutating func choose() {
+        defer { readCounts = [:] }
+        guard !isRoundAbandoned else { return restartRound() }
         for index in sources.indices {
             guard var read = window(of: sources[index]) else { continue }
             let entries = found.removeValue(forKey: sources[index].partition) ?? []
@@ -78,7 +103,7 @@ package struct RecordMerge {
             sources[index].candidates = order == .oldest ? entries.reversed() : entries
             sources[index].unread =
                 order == .oldest ? read.upperBound..<unread.upperBound : unread.lowerBound..<read.lowerBound
-            sources[index].window = min(2 * sources[index].window, Self.maximumWindow)
+            sources[index].window = nextWindow(of: sources[index])
         }
         sources.removeAll { $0.candidates.isEmpty && $0.unread.isEmpty }
         guard sources.allSatisfy({ !$0.candidates.isEmpty }) else { return }
@@ -87,6 +112,17 @@ package struct RecordMerge {
             bytesLeft -= entry.size
             if window(of: sources[index]) != nil { return }
         }
+    }
+
+    private mutating func restartRound() {
+        isRoundAbandoned = false
+        found = [:]
+        for index in sources.indices where sources[index].hasWideWindow { sources[index].window /= 4 }
+    }
+
+    private func nextWindow(of source: Source) -> Int64 {
+        let isSparse = 2 * readCounts[source.partition, default: 0] < Self.maximumRecordsOfWideWindow
+        return min(2 * source.window, isSparse ? Self.maximumWideWindow : Self.maximumDenseWindow)
     }
 
     private var isFull: Bool { chosen.count >= limit || bytesLeft <= 0 }

@@ -31,4 +31,30 @@ import Testing
             #expect(expected.isEmpty)
         }
     }
+
+    /// The log has a billion records, with a gap of a trillion offsets on either side.
+    @Test(arguments: RecordMerge.Order.allCases) func aWideGapTakesFewRoundsAndFewRecords(order: RecordMerge.Order)
+        throws
+    {
+        let partition = TopicPartition(topic: "t", partition: 0)
+        let gap: Int64 = 1_000_000_000_000
+        let records = gap..<gap + 1_000_000_000
+        var merge = RecordMerge([partition: 0..<records.upperBound + gap], order, limit: 1)
+        let expected = order == .oldest ? records.lowerBound : records.upperBound - 1
+        var roundCount = 0
+        var readCount = 0
+        while let window = merge.wanted[partition] {
+            for offset in window.clamped(to: records).prefix(2_000_000) {
+                readCount += 1
+                merge.add(.init(partition: partition, offset: offset, timestamp: offset, size: 10))
+                let continues = merge.countRecord(in: partition)
+                if !continues { break }
+            }
+            merge.choose()
+            roundCount += 1
+            try #require(roundCount < 200)
+            try #require(readCount < 2_000_000)
+        }
+        #expect(merge.chosen.map(\.offset) == [expected])
+    }
 }
