@@ -9,7 +9,8 @@
 #
 # The symptom is that of librdkafka's issue 3437. Its pull request 5585 prevents new commits after step 2, but not these. Output seen:
 #
-#OUT
+#     the session has timed out
+#     Fatal error: Broker: Static consumer fenced by other consumer with same group.instance.id: OffsetCommit failed: …
 #
 # It needs a JDK. It downloads Apache Kafka 4.3.1, unless KAFKA_HOME names that release.
 set -euo pipefail
@@ -42,7 +43,7 @@ PROPERTIES
 
 python3 -m venv python
 python/bin/pip install -q confluent-kafka==2.16.1
-timeout 900 python/bin/python - "$address" "${java[@]}" kafka.Kafka server.properties <<'END'
+timeout 1500 python/bin/python - "$address" "${java[@]}" kafka.Kafka server.properties <<'END'
 import contextlib
 import subprocess
 import sys
@@ -67,9 +68,9 @@ def running_kafka():
 
 lost = threading.Event()
 with running_kafka():
-    producer = Producer(connection)
+    producer = Producer(connection | {"message.timeout.ms": 0})
     producer.produce("orders", "value")
-    assert producer.flush(300) == 0
+    assert producer.flush(600) == 0
     membership = {"group.id": "billing", "group.instance.id": "only", "session.timeout.ms": SESSION_SECONDS * 1000}
     consumer = Consumer(connection | membership | {"auto.offset.reset": "earliest"})
     consumer.subscribe(["orders"], on_lost=lambda *_: lost.set())

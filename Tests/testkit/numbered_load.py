@@ -20,7 +20,7 @@ def main(path, first):
     settings |= {"log_level": 2, "reconnect.backoff.max.ms": 1000, "topic.metadata.refresh.interval.ms": 5000}
     producer = Producer(settings | {"enable.idempotence": True, "message.timeout.ms": 0, "linger.ms": 20})
     # A static member takes over from the load before a restore at once. Its session has to outlast every outage:
-    # after a timeout, librdkafka can commit without its member id, and ends when that is fenced (its issue 3437).
+    # see findings/librdkafka-fences-its-own-static-member.sh.
     membership = {"group.instance.id": "only", "session.timeout.ms": 900_000, "max.poll.interval.ms": 900_000}
     consumer = Consumer(settings | membership | {"group.id": "load", "auto.offset.reset": "earliest"})
     consumer.subscribe(["orders"])
