@@ -19,6 +19,8 @@ struct FetchSessionCache {
     static let initialEpoch: Int32 = 0
     /// The epoch of a request that has no session.
     private static let finalEpoch: Int32 = -1
+    /// A session that has been idle for so long is removed even if the cache is not full.
+    private static let abandonedAfter = Interval.seconds(600)
 
     /// The number of partitions that the cluster has.
     var clusterPartitionCount = 0 {
@@ -104,6 +106,7 @@ struct FetchSessionCache {
         now: MonotonicTime, using generator: inout some RandomNumberGenerator
     ) -> FetchContext? {
         guard slots.limit > 0 else { return nil }
+        removeAbandoned(now: now)
         // Followers may use the whole cache.
         let owner = isPrivileged ? .anonymous : user
         let wanted = targets.reduce(0) { $0 + $1.memoryBytes }
@@ -122,6 +125,13 @@ struct FetchSessionCache {
         sessions[id] = session
         slots.add(1, for: owner)
         return session
+    }
+
+    /// A client that is killed does not close its session. Such sessions would fill the cache, and each write to their
+    /// partitions would notify them all.
+    private mutating func removeAbandoned(now: MonotonicTime) {
+        let abandoned = sessions.values.filter { now - $0.lastUsed > Self.abandonedAfter && $0.parked == nil }
+        for session in abandoned { remove(session.id) }
     }
 
     private func sessionToEvict(forFollower: Bool, now: MonotonicTime) -> FetchContext? {

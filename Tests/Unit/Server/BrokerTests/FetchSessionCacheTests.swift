@@ -37,6 +37,18 @@ import Testing
         #expect(abs(bytes - FetchTarget.fixedMemoryBytes) < 32)
     }
 
+    @Test func abandonedSessionsDoNotAccumulate() throws {
+        var cache = FetchSessionCache(capacity: 1_000, shard: 0, shardCount: 1)
+        let used = try #require(open(&cache, now: 0))
+        for minute in Int32(1)...100 {
+            let now = MonotonicTime(milliseconds: Int64(minute) * 60_000)
+            _ = open(&cache, now: now)
+            _ = cache.resolve(sessionID: used.id, epoch: minute, usesTopicIDs: false, now: now)
+        }
+        #expect(used.nextEpoch == 101)
+        #expect(cache.count == 12, "the used one, and those of the minutes 90 to 100")
+    }
+
     @Test func aUserLeavesSessionsToOthersAndReplacesItsIdleOnes() {
         var cache = FetchSessionCache(capacity: 8, shard: 0, shardCount: 1)
         var generator = SystemRandomNumberGenerator()
