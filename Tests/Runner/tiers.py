@@ -192,7 +192,7 @@ def nightly_acceptance(name):
     return Part(
         name,
         lambda: [Pytest(name, sorted(own), "nightly", workers, **variables)],
-        ("build",),
+        ("build", "build-tests") if name == "mixed" else ("build",),
         is_background=name == "mixed",
         needs_quiet_machine=name == "bounds",
     )

@@ -1,5 +1,6 @@
 """Three brokers over an etcd, each a process of its own."""
 
+import base64
 import contextlib
 import json
 import os
@@ -65,9 +66,20 @@ class Etcd:
 
     def revision(self):
         """Rises with each write."""
+        return int(self.status()["header"]["revision"])
+
+    def status(self):
+        return self.call("maintenance/status")
+
+    def keys(self):
+        # The range from the byte 0 to the byte 0 stands for all keys.
+        entries = self.call("kv/range", key="AA==", range_end="AA==", keys_only=True).get("kvs", [])
+        return [base64.b64decode(entry["key"]).decode() for entry in entries]
+
+    def call(self, path, **fields):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"{self.url}/v3/maintenance/status", b"{}", timeout=60) as response:
-            return int(json.load(response)["header"]["revision"])
+        with opener.open(f"{self.url}/v3/{path}", json.dumps(fields).encode(), timeout=60) as response:
+            return json.load(response)
 
     def __enter__(self):
         with open(self.log, "ab") as log:

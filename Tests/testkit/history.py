@@ -33,6 +33,8 @@ class History:
     def __init__(self):
         self.records = {}
         self.numbers = itertools.count()
+        # The seconds until each acknowledgement, in the order of their arrival.
+        self.latencies = []
 
     def send(self, producer, topic, chance, transaction):
         key = f"k{chance.randrange(chance.choice([5, 200]))}"
@@ -43,6 +45,7 @@ class History:
         def delivered(error, message):
             if not error and message.offset() is not None and message.offset() >= 0:
                 record.offset = message.offset()
+                self.latencies.append(message.latency())
                 if not transaction:
                     record.transaction.is_committed = True
 
@@ -83,9 +86,10 @@ class History:
 
 
 class Writers:
-    """One idempotent and two transactional producers, until the block ends."""
+    """One idempotent and two transactional producers, until the block ends. `security` has settings of librdkafka."""
 
-    def __init__(self, history, address, topics, seed):
+    def __init__(self, history, address, topics, seed, security=None):
+        self.security = security or {}
         self.history, self.address, self.topics = history, address, topics
         self.stopped = threading.Event()
         self.work = [
@@ -103,6 +107,7 @@ class Writers:
 
     def write(self, transactional_id, chance):
         settings = transactions.QUICK_RETRIES | {
+            **self.security,
             "bootstrap.servers": self.address,
             "enable.idempotence": True,
             "log_level": 0,
@@ -110,16 +115,22 @@ class Writers:
         }
         if transactional_id:
             settings |= {"transactional.id": transactional_id, "transaction.timeout.ms": 15_000}
+        pauses = self.pauses(chance)
         while not self.stopped.is_set():
             # After any error the next producer takes over, which decides what this one has left open.
             try:
                 producer = Producer(settings)
                 if transactional_id:
                     producer.init_transactions(10)
-                while not self.stopped.wait(chance.random() / 10):
+                while not self.stopped.wait(next(pauses)):
                     self.write_some(producer, Transaction() if transactional_id else None, chance)
             except KafkaException:
                 self.stopped.wait(0.2)
+
+    def pauses(self, chance):
+        """Yields the seconds that a producer waits before its next few records."""
+        while True:
+            yield chance.random() / 10
 
     def write_some(self, producer, transaction, chance):
         if transaction:
@@ -137,6 +148,10 @@ class Writers:
             producer.abort_transaction(15)
 
 
+def offset_and_number(message):
+    return message.offset(), int(dict(message.headers())["number"])
+
+
 def read_committed(site, topic):
     """The log's start, and the offset and number of each record, when no transaction is open."""
     [end] = transactions.settled_ends(site.brokers, topic)
@@ -147,7 +162,7 @@ def read_committed(site, topic):
     def is_at_end():
         for message in consumer.consume(10_000, 0.05):
             if not message.error():
-                read.append((message.offset(), int(dict(message.headers())["number"])))
+                read.append(offset_and_number(message))
             elif message.error().code() == KafkaError._PARTITION_EOF and message.offset() >= end:
                 return True
         return False

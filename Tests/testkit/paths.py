@@ -10,3 +10,5 @@ JAVA_SOURCES = TESTS / "testkit/java"
 BINARY = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/bin/martlet")).absolute()
 # What the benchmarks measure, and what the packages contain.
 RELEASE_BINARY = Path(os.environ.get("MARTLET_BINARY", ROOT / ".build/release/martlet")).absolute()
+# The folder with the products of `make build-tests`, such as ClientExerciser.
+CLIENT_BUILD = Path(os.environ.get("CLIENT_BUILD", ROOT / ".build/bin"))

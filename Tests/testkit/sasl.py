@@ -40,10 +40,10 @@ def scram_keys(mechanism, password, salt, iterations):
     return client, hashlib.new(name, client).digest(), hmac.digest(salted, b"Server Key", name)
 
 
-def initial_credentials(*users, iterations=4096):
+def initial_credentials(*users, iterations=4096, password_of=lambda user: PASSWORD):
     def entry(user, mechanism):
         salt = os.urandom(20)
-        _, stored, server = scram_keys(mechanism, PASSWORD, salt, iterations)
+        _, stored, server = scram_keys(mechanism, password_of(user), salt, iterations)
         return f"{user}={mechanism}${iterations}:{text(salt)}${text(stored)}:{text(server)}"
 
     return ",".join(entry(user, mechanism) for user in users for mechanism in HASHES)

@@ -24,7 +24,7 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import SerializationContext, StringDeserializer, StringSerializer
 
 from testkit import brokers, clusters, kerberos, sasl
-from testkit.paths import JAVA_SOURCES, ROOT
+from testkit.paths import CLIENT_BUILD, JAVA_SOURCES, ROOT
 from testkit.programs import Program, wait_while_running
 from testkit.reserved_ports import reserve_port
 from testkit.secured import AUTHORIZER, Secured, password_of, trusting
@@ -32,8 +32,7 @@ from testkit.selection import need
 
 pytestmark = [pytest.mark.nightly, pytest.mark.martlet, pytest.mark.timeout(900)]
 
-BUILD = Path(os.environ.get("CLIENT_BUILD", ROOT / ".build/bin"))
-EXERCISER = [BUILD / "ClientExerciser"]
+EXERCISER = [CLIENT_BUILD / "ClientExerciser"]
 SETTINGS = {
     "offsets.topic.num.partitions": 3,
     "transaction.state.log.num.partitions": 3,
@@ -145,7 +144,7 @@ def java(tmp_path_factory):
 
 def run_suites(cluster, suites):
     printed = output(
-        BUILD / "martletPackageTests.xctest",
+        CLIENT_BUILD / "martletPackageTests.xctest",
         "--testing-library",
         "swift-testing",
         "--filter",

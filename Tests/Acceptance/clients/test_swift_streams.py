@@ -10,20 +10,19 @@ import signal
 import struct
 import subprocess
 import time
-from pathlib import Path
 
 import confluent_kafka
 import pytest
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from testkit import brokers, clusters
-from testkit.paths import JAVA_SOURCES, ROOT
+from testkit.paths import CLIENT_BUILD, JAVA_SOURCES
 from testkit.programs import Program, wait_while_running
 from testkit.selection import need
 
 pytestmark = [pytest.mark.nightly, pytest.mark.martlet, pytest.mark.timeout(1800)]
 
-EXERCISER = Path(os.environ.get("CLIENT_BUILD", ROOT / ".build/bin")) / "ClientExerciser"
+EXERCISER = CLIENT_BUILD / "ClientExerciser"
 SEED = int(os.environ.get("MARTLET_SEED", "1"))
 SETTINGS = {
     "offsets.topic.num.partitions": 3,

@@ -1,0 +1,1 @@
+"""The parts of the long run. README.md describes them."""
