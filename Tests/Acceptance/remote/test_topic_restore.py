@@ -166,6 +166,24 @@ def test_a_consumer_that_is_busy_during_the_restore_skips_nothing(broker, protoc
         assert set(poll_until(consumer, "29")) >= set(numbers(0, 30))
 
 
+def test_a_partition_that_is_newer_than_the_point_goes_on_at_its_old_end(broker):
+    def append(value):
+        writer = backups.producer(broker, **{"enable.idempotence": False})
+        offsets = []
+        writer.produce("orders", value, partition=1, on_delivery=lambda _, record: offsets.append(record.offset()))
+        writer.flush(60)
+        return offsets
+
+    point = write_beyond_a_point(broker)
+    call(broker, "topic", "alter", "orders", "--partitions", "2")
+    assert append("lost") == [0]
+    call(broker, "topic", "delete", "orders")
+    checkpoint(broker)
+    assert "got 1 partition after the point" in restore(broker, "--point", point)["warnings"][0]
+    assert append("new") == [1]
+    checkpoint(broker)
+
+
 def test_a_position_of_the_deleted_topic_may_be_committed_after_the_restore(broker):
     point = write_beyond_a_point(broker)
     call(broker, "topic", "delete", "orders")

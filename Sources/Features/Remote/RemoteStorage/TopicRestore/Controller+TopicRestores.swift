@@ -18,7 +18,7 @@ extension Controller {
         plan.present = image
         let settings = plan.settings(over: topicSettings)
         let topic = CreateTopicsRequest.CreatableTopic(
-            name: plan.request.newName, numPartitions: Int32(clamping: plan.backup.topic.partitions.count),
+            name: plan.request.newName, numPartitions: Int32(clamping: plan.partitionKeys.count),
             replicationFactor: plan.replicationFactor,
             configs: settings.map { CreateTopicsRequest.CreatableTopicConfig(name: $0.key, value: $0.value) })
         let creation = createTopics(CreateTopicsRequest(topics: [topic]), using: &generator)
@@ -91,7 +91,9 @@ extension TopicRestorePlan {
     /// is shorter again. So ten epochs are skipped for each second of the point's age.
     fileprivate func raisingLeaderEpoch(of record: MetadataRecord) -> MetadataRecord {
         guard case .partition(var partition) = record else { return record }
-        let atPoint = backup.topic.partitions[Int(partition.partition)].leaderEpoch
+        let index = Int(partition.partition)
+        let atPoint =
+            index < backup.topic.partitions.count ? backup.topic.partitions[index].leaderEpoch : LeaderEpoch(0)
         let skipped = min(max(now.ageMs(of: point.time), 0) / 100, Self.mostSkippedEpochs)
         let earlier = LeaderEpoch(atPoint.rawValue &+ Int32(skipped))
         partition.state.leaderEpoch = RestoredMetadata.leaderEpoch(after: earlier, in: original, now: now)
@@ -100,7 +102,7 @@ extension TopicRestorePlan {
 
     /// An empty partition gets a recovery too, so that it does not serve before the others.
     fileprivate func pointers(for topicID: UUID) -> [PointerChange] {
-        backup.topic.partitionKeys.map { key in
+        partitionKeys.map { key in
             var pointer = original.remote[key]
             pointer.recovery = PendingRecovery(abortsTransactions: true, minimumEndOffset: firstNewOffset(of: key))
             pointer.recovery?.skipsDamage = backup.losses[key] != nil

@@ -70,6 +70,23 @@ public struct TopicRestorePlan: Sendable {
         return deleted.topicID != backup.topic.id
     }
 
+    /// The partitions that the topic got after the point. They come back empty, since consumers may have positions in them too.
+    var addedPartitions: [DeletedPartition] {
+        var added: [DeletedPartition] = []
+        var index = Int32(clamping: backup.topic.partitions.count)
+        while let deleted = deletedPartition(index), deleted.topicID == backup.topic.id {
+            added.append(deleted)
+            index += 1
+        }
+        return added
+    }
+
+    /// The partitions to create, under the id of the original topic.
+    var partitionKeys: [TopicIDPartition] {
+        let addedKeys = addedPartitions.map { TopicIDPartition(topicID: $0.topicID, partition: $0.name.partition) }
+        return backup.topic.partitionKeys + addedKeys
+    }
+
     /// New records get no lower offset than this. See `DeletedPartition`.
     func firstNewOffset(of key: TopicIDPartition) -> Int64 {
         let restoredEnd = backup.endOffset(of: key)
@@ -85,7 +102,7 @@ public struct TopicRestorePlan: Sendable {
     var shareGroups: [String] { positions.filter(\.isShareGroup).map(\.groupId) }
 
     func summary(settings: [String: String]) -> RestoreTopicResponse.TopicRestorePlan {
-        let partitions = backup.topic.partitionKeys.map { key in
+        let partitions = partitionKeys.map { key in
             let pointer = original.remote[key]
             return RestoreTopicResponse.PlannedPartition(
                 startOffset: pointer.offsets.lowerBound, endOffset: pointer.offsets.upperBound, size: pointer.size)
@@ -107,6 +124,10 @@ public struct TopicRestorePlan: Sendable {
         if replicationFactor < originalReplicationFactor {
             warnings.append(
                 "The topic had \(originalReplicationFactor) replicas, but the cluster has fewer brokers now.")
+        }
+        if !addedPartitions.isEmpty {
+            warnings.append(
+                "The topic got \(counted(addedPartitions.count, "partition")) after the point, which will be empty.")
         }
         if followsOtherTopic {
             warnings.append(
@@ -139,8 +160,7 @@ public struct TopicRestorePlan: Sendable {
             let missing = original.remote[key].offsets.upperBound..<backup.endOffset(of: key)
             if !missing.isEmpty { warnings.append("\(place(missing, of: key)) were not backed up.") }
         }
-        let skippedCount =
-            backup.topic.partitionKeys.map { firstNewOffset(of: $0) - backup.endOffset(of: $0) }.max() ?? 0
+        let skippedCount = partitionKeys.map { firstNewOffset(of: $0) - backup.endOffset(of: $0) }.max() ?? 0
         if skippedCount > 0 {
             warnings.append(
                 "New records skip up to \(counted(skippedCount, "offset")) of a partition, which the deleted topic may have used."
