@@ -46,6 +46,15 @@ public final class EtcdGateway: EtcdClient {
         for endpoint in settings.address.endpoints { HostResolver.shared.prefetch(endpoint.host) }
     }
 
+    /// A gateway for each endpoint, in their order. Each logs in by itself, because one etcd refuses the tokens of another.
+    package func splitByEndpoint() -> [EtcdGateway] {
+        settings.address.endpoints.map { endpoint in
+            var single = settings
+            single.address.endpoints = [endpoint]
+            return EtcdGateway(client, settings: single)
+        }
+    }
+
     // MARK: Requests
 
     public func run(_ transaction: EtcdTransaction, completion: @escaping (Result<EtcdResponse, EtcdError>) -> Void) {
@@ -104,9 +113,11 @@ public final class EtcdGateway: EtcdClient {
 
     /// Has one member run a transaction. Even one that only reads needs a majority.
     ///
-    /// - Parameter completion: also gets the id of the etcd cluster to which the member belongs.
+    /// - Parameters:
+    ///   - clientURL: the member to ask; nil for the current endpoint.
+    ///   - completion: also gets the id of the etcd cluster to which the member belongs.
     package func run(
-        _ transaction: EtcdTransaction, at clientURL: String,
+        _ transaction: EtcdTransaction, at clientURL: String?,
         completion: @escaping (Result<(response: EtcdResponse, etcdID: String?), EtcdError>) -> Void
     ) {
         func read(_ json: JSON) throws(GatewayError) -> (response: EtcdResponse, etcdID: String?) {

@@ -1,6 +1,8 @@
 """A cluster was recovered into a new etcd, and a broker returns with the former one."""
 
+import shutil
 import signal
+import subprocess
 
 import pytest
 
@@ -11,6 +13,15 @@ from testkit.waiting import wait_until
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 IDENTITY_STATUS = 3
+
+
+def require_login(etcd):
+    """Each etcd then refuses the tokens of the other."""
+    etcdctl = [shutil.which("etcdctl", path=clusters.etcd_path()), "--endpoints", etcd.url]
+    with etcd:
+        wait_until(etcd.is_healthy)
+        for command in ("user add root:secret", "auth enable"):
+            subprocess.run([*etcdctl, *command.split()], check=True)
 
 
 @pytest.mark.parametrize("reaches_the_new_etcd", [True, False])
@@ -26,9 +37,14 @@ def test_a_running_broker_of_the_former_etcd_stops_for_good(tmp_path, reaches_th
     survivor, replaced = cluster.brokers
     former = cluster.etcd
     new = clusters.Etcd(tmp_path / "new")
-    never_started = clusters.Etcd(tmp_path / "unreachable")
     survivor.settings["martlet.metadata.store"] = store(former, new)
-    replaced.settings["martlet.metadata.store"] = store(former, new if reaches_the_new_etcd else never_started)
+    replaced.settings["martlet.metadata.store"] = store(former, new) if reaches_the_new_etcd else store(former)
+    password = tmp_path / "password"
+    password.write_text("secret")
+    for broker in cluster.brokers:
+        broker.settings |= {"martlet.metadata.store.user": "root", "martlet.metadata.store.password.file": password}
+    for etcd in (former, new):
+        require_login(etcd)
     with cluster:
         create_topic("before")
         replaced.suspend()

@@ -21,12 +21,15 @@ M1, M2, M3, M4, M5 = HOSTS
 FIRST_HOSTS = [M1, M2, M3]
 INIT = f"martlet cluster init production {M1} {M2} {M3}"
 FINISH = "martlet cluster finish production"
+RESET = "martlet etcd reset production"
+# Without a terminal, the option takes the place of the operator's answer.
+CONFIRMED_RESET = f"{RESET} --yes"
 
 
 def documented(page, heading):
     blocks = shell_blocks(f"docs/operate/{page}.md", f"\n## {heading}\n")
     assert blocks
-    return blocks
+    return [block.replace(RESET, CONFIRMED_RESET) for block in blocks]
 
 
 def install(host, options=""):
@@ -187,7 +190,7 @@ def full_etcd(production):
 
 
 def lost_etcd(production):
-    assert "brokers use" in production.refusal("martlet etcd reset production")
+    assert "brokers use" in production.refusal(CONFIRMED_RESET)
     production.lose_etcd(FIRST_HOSTS)
     production.load.wait_for_progress()
     assert "martlet etcd reset" in production.refusal(install(M1, "--timeout 1s"))
@@ -271,7 +274,7 @@ def test_the_operators_directory_is_lost_with_everything_else(production):
     production.run("rm -r production")
     (commands,) = documented("RECOVERY", "Everything is lost")
     (set_password,) = documented("RECOVERY", "Nobody can log in")
-    commands = commands.replace("martlet etcd reset production", production.init)
+    commands = commands.replace(CONFIRMED_RESET, production.init)
     print(production.run(commands.replace(FINISH, set_password + FINISH)))
     production.load = Load(production.workstation, first=10_000_000)
     production.count("the restore")
@@ -280,7 +283,7 @@ def test_the_operators_directory_is_lost_with_everything_else(production):
 def test_two_new_machines_found_no_second_cluster(production):
     production.lose_machines([M2, M3])
     assert "no majority" in production.refusal(install(M2, "--timeout 1s"))
-    production.run("; ".join(["martlet etcd reset production", *map(install, [M2, M3, M1])]))
+    production.run("; ".join([CONFIRMED_RESET, *map(install, [M2, M3, M1])]))
     assert "martlet cluster recover" in production.refusal(FINISH)
     print(production.run(f"martlet cluster recover --from 1; {FINISH}"))
     production.count("the loss of two machines")
@@ -298,8 +301,8 @@ def test_two_replaced_machines_return_with_a_majority_of_the_former_etcd(product
     for new in (M4, M5):
         production.machines[new].create()
     reset, recover = documented("RECOVERY", "Two machines are lost")
-    assert f"{M1}, {M2} cannot be reached" in production.refusal(reset, status=2)
-    production.run(f"{reset.strip()} --yes\n{recover}")
+    assert f"the machines {M1}, {M2}" in production.refusal(reset.replace(CONFIRMED_RESET, RESET), status=2)
+    production.run(f"{reset}\n{recover}")
     production.count("the loss of two machines")
     for old in pair:
         if not kept_running:
@@ -319,7 +322,7 @@ def test_two_replaced_machines_return_with_a_majority_of_the_former_etcd(product
 
 
 def test_a_directory_from_before_the_founding_founds_no_cluster_after_a_reset(workstation):
-    workstation.run("; ".join([INIT, "martlet etcd reset production", *map(install, FIRST_HOSTS)]))
+    workstation.run("; ".join([INIT, CONFIRMED_RESET, *map(install, FIRST_HOSTS)]))
     assert "martlet cluster recover" in workstation.refusal(FINISH)
     workstation.run(f"{FINISH} --new")
 

@@ -48,22 +48,22 @@ extension ClusterDirectory {
 
     /// Writes folders that give the machines a new, empty etcd.
     ///
-    /// - Parameter confirmSwitchedOff: gets the hosts of which nothing is known, if they could be a majority. Such machines may
+    /// - Parameter confirmStopped: gets the hosts whose members do not respond, if they could be a majority. Such machines may
     ///   serve clients behind a network partition, and only the operator can rule that out.
     /// - Throws: if etcd is somebody else's, or brokers still use it.
-    package func resetEtcd(confirmSwitchedOff: ([String]) throws -> Void) throws {
+    package func resetEtcd(confirmStopped: ([String]) throws -> Void) throws {
         try checkThatEtcdIsOwn()
         let etcd = try etcdAccess.makeAdmin()
-        var unknownHosts: [String] = []
+        var silentHosts: [String] = []
         for host in Set(etcdHosts + inventory.replacedEtcdHosts).sorted() {
             let endpoint = HostPort(host: host, port: ClusterInventory.Machine.etcdClientPort)
             if etcd.responds(atURL: "https://\(endpoint)") {
                 try etcd.only(endpoint).checkThatNoBrokerUsesIt()
-            } else if try !MachineHost.refusesConnections(to: endpoint) {
-                unknownHosts.append(host)
+            } else {
+                silentHosts.append(host)
             }
         }
-        if unknownHosts.count > etcdHosts.count / 2 { try confirmSwitchedOff(unknownHosts) }
+        if silentHosts.count > etcdHosts.count / 2 { try confirmStopped(silentHosts) }
         inventory.wasEtcdReset = true
         inventory.renewEtcdToken()
         try save()

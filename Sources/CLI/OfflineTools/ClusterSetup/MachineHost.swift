@@ -28,18 +28,6 @@ enum MachineHost {
         return canListen(on: [address])
     }
 
-    /// Whether the machine runs, and nothing listens on the port.
-    static func refusesConnections(to endpoint: HostPort) throws -> Bool {
-        guard let address = try? endpoint.resolve().first else { return false }
-        return try runEventLoop { loop, finish in
-            _ = loop.connect(to: address, timeout: .seconds(2)) { result in
-                let isRefused = if case .failure(let error) = result { error.isRefused } else { false }
-                finish(.success(isRefused))
-                return nil
-            }
-        }
-    }
-
     private static func addresses(of host: String) throws -> [SocketAddress] {
         try HostPort(host: host, port: 0).resolve()
     }

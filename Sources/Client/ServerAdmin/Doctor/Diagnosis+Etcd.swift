@@ -68,7 +68,10 @@ extension Diagnosis {
             find(
                 .error, "etcd.alarm", "etcd has raised the alarm \(alarm.printable)",
                 why: "It refuses changes while the alarm lasts.",
-                fix: "stop no broker; replace the member that etcd's log names, then: etcdctl alarm disarm")
+                fix: """
+                    stop no broker; stop martlet-etcd on all machines, then: martlet etcd reset DIRECTORY and the commands that \
+                    it prints (with an etcd of your own: replace the member that etcd's log names, then etcdctl alarm disarm)
+                    """)
         }
     }
 

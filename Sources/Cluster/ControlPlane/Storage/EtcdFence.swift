@@ -15,9 +15,11 @@ import MartletRuntime
 final class EtcdFence {
     /// An endpoint that has served a read, which needs a majority.
     private struct Endpoint {
-        let url: String
+        let gateway: EtcdGateway
         let etcdID: String?
         let log: LogGeneration?
+
+        var url: String { gateway.endpointURLs[0] }
 
         /// The epoch of the newest log that has replaced this endpoint's; nil if there is none.
         func successorEpoch(among endpoints: [Endpoint]) -> Int32? {
@@ -31,16 +33,18 @@ final class EtcdFence {
     private static let interval = Interval.seconds(1)
 
     private let gateway: EtcdGateway
+    private let endpointGateways: [EtcdGateway]
     private let prefix: String
     private let address: String
     private let loop: EventLoop
     private var isEnded = false
 
-    /// Returns nil for a single endpoint, which cannot lead to two etcd clusters.
+    /// Returns nil for a simulated etcd, which has no endpoints.
     init?(_ store: ClusterStore, loop: EventLoop) {
-        guard let gateway = store.etcd as? EtcdGateway, gateway.endpointURLs.count > 1 else { return nil }
+        guard let gateway = store.etcd as? EtcdGateway else { return nil }
         self.gateway = gateway
         self.loop = loop
+        endpointGateways = gateway.splitByEndpoint()
         prefix = store.prefix
         address = store.address
     }
@@ -74,13 +78,15 @@ final class EtcdFence {
 
     /// Reads all endpoints, and stores the fences that are missing.
     private func poll(completion: @escaping ([Endpoint]) -> Void) {
-        let responses = ResultCollector<Endpoint?>(count: gateway.endpointURLs.count) { [self] responses in
+        let responses = ResultCollector<Endpoint?>(count: endpointGateways.count) { [self] responses in
             let endpoints = responses.compactMap { $0 }
             storeFences(in: endpoints) { completion(endpoints) }
         }
-        for (index, url) in gateway.endpointURLs.enumerated() {
-            gateway.run(LogGeneration.read(prefix: prefix), at: url) { result in
-                let endpoint = result.map { Endpoint(url: url, etcdID: $0.etcdID, log: LogGeneration($0.response)) }
+        for (index, single) in endpointGateways.enumerated() {
+            single.run(LogGeneration.read(prefix: prefix), at: nil) { result in
+                let endpoint = result.map {
+                    Endpoint(gateway: single, etcdID: $0.etcdID, log: LogGeneration($0.response))
+                }
                 responses.put(try? endpoint.get(), at: index)
             }
         }
@@ -97,7 +103,7 @@ final class EtcdFence {
                 "the etcd from before a recovery works again: it is fenced, so that its brokers stop",
                 metadata: ["endpoint": "\(endpoint.url)"])
             // After a failure, the next poll of any broker tries again.
-            gateway.run(LogGeneration.fence(prefix: prefix, successorEpoch: epoch), at: endpoint.url) { _ in
+            endpoint.gateway.run(LogGeneration.fence(prefix: prefix, successorEpoch: epoch)) { _ in
                 writes.put((), at: index)
             }
         }

@@ -20,7 +20,9 @@ struct DoctorCommand: ParsableCommand {
                 """,
             examples: [
                 Example("check before a broker starts", "martlet doctor --listen localhost:9092 --data ./data"),
-                Example("check the installed service", "sudo martlet doctor --config /etc/martlet/server.properties"),
+                Example(
+                    "check the installed service",
+                    "sudo -u martlet martlet doctor --config /etc/martlet/server.properties"),
                 Example(
                     "check a running cluster, for monitoring", "martlet doctor --bootstrap localhost:9092 --json"),
             ], seeAlso: ["martlet server", "martlet cluster", "martlet log verify"])

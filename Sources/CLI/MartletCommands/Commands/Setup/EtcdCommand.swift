@@ -40,7 +40,7 @@ struct EtcdResetCommand: ParsableCommand {
             discussion: """
                 Use it if two or all members of etcd have lost their data. It is refused while brokers use an etcd with a \
                 majority. The machines change only when you install the folders, and they keep the files of the former etcd. \
-                If two machines cannot be reached, you have to confirm that they are switched off.
+                If two members do not respond, you have to confirm that they have really stopped.
                 """,
             examples: [Example("etcd is lost", "martlet etcd reset production")],
             seeAlso: ["martlet cluster recover", "martlet remote restore"])
@@ -54,8 +54,9 @@ struct EtcdResetCommand: ParsableCommand {
         try directory.resetEtcd { hosts in
             try confirmation.requireConfirmation(
                 warning: """
-                    \(listed("machine", hosts)) cannot be reached, and may still serve the cluster. Records that they accept \
-                    would be lost. Make sure that they are switched off or destroyed, and that they stay so
+                    etcd does not respond on \(listed("machine", hosts)). If they are only cut off from here, they still serve \
+                    the cluster, and the records that they accept would be lost. Make sure that they are switched off, or that \
+                    their etcd has stopped
                     """, action: "Reset etcd", declined: "nothing is changed")
         }
         try options.report(
