@@ -53,10 +53,15 @@ def test_a_running_broker_of_the_former_etcd_stops_for_good(tmp_path, reaches_th
         with new:
             wait_until(lambda: run(survivor, "cluster", "recover", "--from", "1").returncode == 0, 120)
             create_topic("after")
-            former.__enter__()
-            wait_until(lambda: "it is fenced" in survivor.log_text())
-            replaced.process.send_signal(signal.SIGCONT)
-            assert replaced.process.wait(120) == IDENTITY_STATUS
+            # Without a successor, the returning broker could also join the recovered cluster.
+            settings = {"martlet.metadata.store": new.store, "martlet.log.dirs.accept.lost": "true"}
+            with brokers.Martlet(tmp_path / "successor", replaced.settings | settings) as successor:
+                former.__enter__()
+                wait_until(lambda: "it is fenced" in survivor.log_text())
+                replaced.process.send_signal(signal.SIGCONT)
+                assert replaced.process.wait(120) == IDENTITY_STATUS
+                assert successor.process.poll() is None
+                successor.stop()
 
         # Now only the former etcd responds, and neither broker may use it.
         with pytest.raises(brokers.StartFailed, match="a recovery has replaced"):
