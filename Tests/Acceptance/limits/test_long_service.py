@@ -13,6 +13,7 @@ from testkit.clusters import SHORT_DEMOTIONS, Cluster
 from testkit.raw import Raw
 from testkit.record_batches import split_batches
 from testkit.transactional_clients import Confluent, begin_with
+from testkit.waiting import wait_until
 
 BASE_SEQUENCE_POSITION = 53
 
@@ -82,3 +83,15 @@ def test_a_cluster_works_while_its_uptime_passes_a_limit(tmp_path, request, limi
         cluster.pause(cluster.brokers[0])
         cluster.heal()
         assert backups.values(cluster, "t") == written
+
+
+@pytest.mark.martlet
+@pytest.mark.nightly
+def test_etcd_keeps_no_key_about_a_process_that_has_ended(tmp_path):
+    with Cluster(tmp_path) as cluster:
+        cluster.heal()
+        witness, _, victim = cluster.brokers
+        cluster.kill([victim], lambda: cluster.await_fence(victim))
+        cluster.heal()
+        assert "another broker refuses connections" in witness.log_text()
+        wait_until(lambda: not any("/suspect/" in key for key in cluster.etcd.keys()))

@@ -27,6 +27,8 @@ final class FailureDetector {
     /// These are never in doubt. Their partitions have moved already, and one with a blocked shard closes each new connection.
     private var demoted: Set<NodeID> = []
     private var links: [NodeID: PeerLink] = [:]
+    /// The brokers against which this one has a key in etcd. Such a key would last as long as this broker's lease.
+    private var suspected: [PeerLink.Peer] = []
     private lazy var securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.loginPool)
     private let log = Logger(label: "cluster")
 
@@ -59,6 +61,7 @@ final class FailureDetector {
             link.onSuspiciousReport = { [weak self] in self?.onSuspiciousReport() }
             return link
         }
+        for peer in suspected where links[peer.id]?.peer != peer { withdrawSuspicion(of: peer) }
         publishDoubts()
     }
 
@@ -98,10 +101,25 @@ final class FailureDetector {
         publishDoubts()
     }
 
+    private func suspicionKey(of peer: PeerLink.Peer) -> String {
+        keys.suspicion(of: peer.id, peer.epoch, by: context.nodeID)
+    }
+
+    /// After a failure, the next `update` that finds the broker gone tries again.
+    private func withdrawSuspicion(of peer: PeerLink.Peer) {
+        suspected.removeAll { $0 == peer }
+        etcd.run(EtcdTransaction([.delete(EtcdKeys(suspicionKey(of: peer)))])) { [weak self] result in
+            if case .failure = result { self?.noteSuspicion(of: peer) }
+        }
+    }
+
+    private func noteSuspicion(of peer: PeerLink.Peer) {
+        if !suspected.contains(peer) { suspected.append(peer) }
+    }
+
     private func handle(_ judgement: PeerHealth.Judgement, of peer: PeerLink.Peer) {
-        let key = keys.suspicion(of: peer.id, peer.epoch, by: context.nodeID)
         switch judgement {
-        case .cleared: etcd.run(EtcdTransaction([.delete(EtcdKeys(key))])) { _ in }
+        case .cleared: withdrawSuspicion(of: peer)
         case .unreachable:
             etcd.run(EtcdTransaction([.read(keys.suspicions(of: peer.id, peer.epoch))])) { [weak self] result in
                 guard let self, case .success(let response) = result else { return }
@@ -113,8 +131,10 @@ final class FailureDetector {
             log.info(
                 "another broker refuses connections",
                 metadata: ["broker": .init(peer.id.rawValue), "address": "\(peer.address)"])
+            let key = suspicionKey(of: peer)
             let others = keys.suspicions(of: peer.id, peer.epoch)
             etcd.run(EtcdTransaction([.put(key: key, value: [], lease: lease), .read(others)])) { [weak self] result in
+                self?.noteSuspicion(of: peer)
                 guard let self, case .success(let response) = result else { return }
                 if response.reads.first?.count ?? 0 >= FailureDetector.witnesses { died(peer) }
             }
