@@ -16,8 +16,6 @@ struct Focus<Operation: Sendable>: Sendable {
     var settings: [String: String] = [:]
     /// These are small in addition to those that the seed chooses.
     var smallThresholds: Set<Threshold> = []
-    /// The most operations in one life of a `BackupModelRun`.
-    var mostOperations = 6
 }
 
 /// What runs beside the operations of a `CombinedModelRun`. A `BackupModelRun` always has writers and a backup, and may have
@@ -82,10 +80,9 @@ extension Focus<BackupModelRun.Operation> {
     static let stalledUploads = Self(
         operations: [.stallUpload], clusterSizes: [1], settings: BackupWorkload.shortRounds,
         smallThresholds: [.backupExtent, .backupManifest])
-    /// Single topics are restored while their points expire. One such operation has several faults, and takes as long as a usual life.
+    /// Single topics are restored while their points expire.
     static let topicRestores = Self(
-        operations: [.restoreTopics], workloads: [.tiering],
-        settings: ["martlet.remote.interval.ms": "500", "martlet.remote.restore.window.ms": "6000"], mostOperations: 1)
+        operations: [.restoreTopics], workloads: [.tiering], settings: BackupWorkload.shortRounds)
     /// A share group falls behind the records that are on the disks.
     static let tieredQueues = Self(
         operations: [.kill], clusterSizes: [1], workloads: [.queue, .tiering], settings: BackupWorkload.shortRounds)

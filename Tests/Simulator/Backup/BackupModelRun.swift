@@ -48,7 +48,6 @@ package final class BackupModelRun: TimedModelRun {
     private var queue: QueueWorkload?
     private let smallThresholds: Set<Threshold>
     private let operations: [Operation]
-    private let mostOperations: Int
     private var writers: [SiteClient] = []
     private var generator: SeededGenerator
     private var life = 0
@@ -75,7 +74,6 @@ package final class BackupModelRun: TimedModelRun {
         site = try Site("east", firstID: 1, size: size, settings, driver, seed: generator.next(), bucket: backup.bucket)
         let mixture = Operation.general.filter { _ in generator.chance(0.6) } + [.slowDisk]
         operations = focus.operations ?? mixture
-        mostOperations = focus.mostOperations
         self.generator = generator
         if focus.workloads.contains(.tiering) {
             tiering = TieringWorkload(in: site, history: history, driver, seed: ~seed)
@@ -116,7 +114,7 @@ package final class BackupModelRun: TimedModelRun {
 
     private func work() throws {
         history.change { $0.isPaused = false }
-        for _ in 0..<Int.random(in: 1...mostOperations, using: &generator) {
+        for _ in 0..<Int.random(in: 1...6, using: &generator) {
             try perform(operations[Int.random(in: operations.indices, using: &generator)])
             try passSome()
             try disturbTiering()
