@@ -551,6 +551,7 @@ let cliTargets: [Target] = [
             "MartletCollections", "MartletConfiguration", "Metadata", "PlainText", "Runtime", "SASL", "TLS",
             "TextFormats",
         ], release: .unoptimized),
+    tests("CLI/OfflineTools", ["EtcdGateway", "RealEtcd"]),
     library(
         "CLI/ServerEnvironment",
         ["Cryptography", "MartletConfiguration", "PlainText", "Runtime", "SASL", "TextFormats"], release: .unoptimized),

@@ -75,6 +75,14 @@ package final class EtcdServer {
     /// Sends a request to the gateway, and waits until it is carried out.
     package func post(_ path: String, _ body: String) throws { try call("/v3/\(path)", ["-d", body]) }
 
+    /// Turns logins on, with the user `root` and the password `a "b"`.
+    package func requireLogin() throws {
+        try post("auth/user/add", #"{"name":"root","password":"a \"b\""}"#)
+        try post("auth/role/add", #"{"name":"root"}"#)
+        try post("auth/user/grant", #"{"user":"root","role":"root"}"#)
+        try post("auth/enable", "{}")
+    }
+
     /// The version that the server reports, such as `3.6.16`.
     package func version() throws -> String {
         let file = folder + "/version.json"

@@ -37,12 +37,22 @@ package struct EtcdAdmin {
         try call { ClusterFounding($0, prefix: settings.address.prefix).found(clusterID: id, completion: $1) }
     }
 
-    /// - Throws: if etcd has a majority and the cluster, and brokers hold leases there.
+    /// - Throws: if etcd has a majority and the cluster, and brokers hold leases there. Also if it has a leader and cannot
+    ///   be read: an etcd that is too slow for this command, or refuses it, may still serve brokers.
     func checkThatNoBrokerUsesIt() throws {
-        guard (try? clusterID()) != nil, try readLivenessKeys().reads.first?.isEmpty == false else { return }
+        guard isAccessible || hasLeader, try isUsedByBrokers() else { return }
         throw SetupError(
             "etcd has a majority, and brokers use it, so it is not reset. 'martlet machine install' replaces a single member, "
                 + "and 'martlet cluster finish' takes back an earlier reset")
+    }
+
+    private func isUsedByBrokers() throws -> Bool {
+        do {
+            return try clusterID() != nil && readLivenessKeys().reads.first?.isEmpty == false
+        } catch {
+            throw SetupError(
+                "etcd has a leader, so brokers may use it. Try again, or stop its members first (\(error))")
+        }
     }
 
     private func readLivenessKeys() throws -> EtcdResponse {
@@ -60,6 +70,12 @@ package struct EtcdAdmin {
                 gateway.listMembers(completion: completion)
             }
         }
+    }
+
+    /// A member's status leaves the leader out if it knows none.
+    private var hasLeader: Bool {
+        let statuses = settings.address.endpoints.compactMap { try? only($0).post("maintenance/status", [:]) }
+        return statuses.contains { $0["leader"] != nil }
     }
 
     func responds(atURL url: String) -> Bool {

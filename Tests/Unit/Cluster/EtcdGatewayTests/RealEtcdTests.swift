@@ -141,18 +141,11 @@ import Testing
         }
     }
 
-    private func requireLogin(at server: EtcdServer) throws {
-        try server.post("auth/user/add", #"{"name":"root","password":"a \"b\""}"#)
-        try server.post("auth/role/add", #"{"name":"root"}"#)
-        try server.post("auth/user/grant", #"{"user":"root","role":"root"}"#)
-        try server.post("auth/enable", "{}")
-    }
-
     @Test(arguments: EtcdServer.programs) func aTokenDoesNotOutliveTheData(program: String) throws {
         let server = try EtcdServer(program)
         // These writes make the first log longer than the second will be.
         for _ in 0..<20 { try server.post("kv/put", #"{"key":"YQ=="}"#) }
-        try requireLogin(at: server)
+        try server.requireLogin()
         var settings = EtcdGateway.Settings(address: try EtcdAddress("etcd://127.0.0.1:\(server.port)/test"))
         settings.user = EtcdUser(name: "root", password: "a \"b\"")
         try runOnShard { [settings] _, client, done in
@@ -170,7 +163,7 @@ import Testing
                 do {
                     try FileManager.default.removeItem(atPath: server.folder)
                     try server.start()
-                    try requireLogin(at: server)
+                    try server.requireLogin()
                 } catch { Issue.record("\(error)") }
                 read(attempts: 8, then: done)
             }
@@ -179,7 +172,7 @@ import Testing
 
     @Test(arguments: EtcdServer.programs) func aUserHasAPassword(program: String) throws {
         let server = try EtcdServer(program)
-        try requireLogin(at: server)
+        try server.requireLogin()
         let address = try address(server)
         try runOnShard { eventLoop, client, done in
             var broker: GatewayBroker?

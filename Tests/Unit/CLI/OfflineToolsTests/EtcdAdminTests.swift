@@ -1,0 +1,21 @@
+import MartletEtcdGateway
+import MartletRealEtcd
+import Testing
+
+@testable import MartletOfflineTools
+
+@Suite struct EtcdAdminTests {
+    private func admin(of server: EtcdServer) throws -> EtcdAdmin {
+        EtcdAdmin(EtcdGateway.Settings(address: try EtcdAddress("etcd://127.0.0.1:\(server.port)/test")))
+    }
+
+    /// Debian's etcd tells its status without a login. A later version refuses that, and so counts as silent.
+    @Test func anEtcdWithALeaderThatCannotBeReadMayBeInUse() throws {
+        let server = try EtcdServer(EtcdServer.programs[0])
+        try admin(of: server).checkThatNoBrokerUsesIt()
+        try server.requireLogin()
+        #expect(throws: SetupError.self) { try admin(of: server).checkThatNoBrokerUsesIt() }
+        server.stop()
+        try admin(of: server).checkThatNoBrokerUsesIt()
+    }
+}
