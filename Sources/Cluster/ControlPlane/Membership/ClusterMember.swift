@@ -23,7 +23,6 @@ final class ClusterMember {
     private let healthMonitor: HealthMonitor
     /// nil for a simulated etcd, which has no members.
     private let etcdMonitor: EtcdMonitor?
-    private let etcdFence: EtcdFence?
     /// When etcd last responded; nil before and after the broker's membership.
     var etcdRespondedAt: MonotonicTime? { care.etcdRespondedAt }
     /// Whether the others go on without this broker, by metadata that it has not read.
@@ -43,7 +42,6 @@ final class ClusterMember {
         let etcd = store.etcd
         let keys = LivenessKeys(prefix: store.prefix)
         etcdMonitor = (etcd as? EtcdGateway).map { EtcdMonitor($0, key: keys.alive(context.nodeID)) }
-        etcdFence = EtcdFence(store, loop: loop)
         let lease = OwnLease(
             etcd, EventLoopTimers(loop), key: keys.alive(context.nodeID),
             value: Array(context.incarnationID.description.utf8))
@@ -97,7 +95,7 @@ final class ClusterMember {
         neighbours.update(image)
         care.start()
         healthMonitor.start()
-        etcdFence?.watch(
+        store.fence?.watch(
             ownEpoch: { [store] in store.follower.image.position.controllerEpoch }, onFenced: context.status.fail)
     }
 
@@ -152,7 +150,7 @@ final class ClusterMember {
     func beginLeaving(completion: @escaping () -> Void) {
         care.end()
         healthMonitor.end()
-        etcdFence?.end()
+        store.fence?.end()
         store.metadataLog.hurry()
         briefly(membership.beginLeaving, completion)
     }
@@ -174,7 +172,7 @@ final class ClusterMember {
     func dissolve() {
         care.end()
         healthMonitor.end()
-        etcdFence?.end()
+        store.fence?.end()
         neighbours.close()
         membership.dissolve()
     }

@@ -83,7 +83,7 @@ struct ClusterOpening {
     }
 
     private func checkEndpoints(completion: @escaping (StartupError?) -> Void) {
-        guard let fence = EtcdFence(store, loop: loop) else { return completion(nil) }
+        guard let fence = store.fence else { return completion(nil) }
         fence.checkStart(completion: completion)
     }
 

@@ -20,6 +20,8 @@ final class ClusterStore {
     /// Runs when the log has stopped.
     var onStop: ((EtcdLogProblem) -> Void)?
     let copies: MetadataCopyWriter
+    /// nil for a simulated etcd, which has no endpoints.
+    let fence: EtcdFence?
     private let notices: ClusterNotices
 
     /// - Parameters:
@@ -34,6 +36,7 @@ final class ClusterStore {
         address = settings.store
         name = settings.address.name
         prefix = settings.address.prefix
+        fence = (etcd as? EtcdGateway).map { EtcdFence($0, settings: settings, loop: loop) }
         let notices = ClusterNotices(context.status, address: "\(settings.address.name)")
         self.notices = notices
         var logSettings = EtcdMetadataLog.Settings(prefix: prefix)

@@ -18,15 +18,19 @@ final class EtcdFence {
         let gateway: EtcdGateway
         let etcdID: String?
         let log: LogGeneration?
+        /// The epoch of the newest log that has replaced this endpoint's; nil if none is known.
+        var successorEpoch: Int32?
 
         var url: String { gateway.endpointURLs[0] }
+        var isReplaced: Bool { successorEpoch != nil }
 
-        /// The epoch of the newest log that has replaced this endpoint's; nil if there is none.
-        func successorEpoch(among endpoints: [Endpoint]) -> Int32? {
-            guard let log else { return nil }
+        func findingSuccessor(among endpoints: [Endpoint]) -> Endpoint {
+            guard let log else { return self }
             let elsewhere = endpoints.filter { $0.etcdID != etcdID }.compactMap(\.log)
             let later = elsewhere.filter { $0.clusterID == log.clusterID && $0.epoch > log.epoch }
-            return later.map(\.epoch).max() ?? log.successorEpoch
+            var endpoint = self
+            endpoint.successorEpoch = later.map(\.epoch).max() ?? log.successorEpoch
+            return endpoint
         }
     }
 
@@ -39,22 +43,18 @@ final class EtcdFence {
     private let loop: EventLoop
     private var isEnded = false
 
-    /// Returns nil for a simulated etcd, which has no endpoints.
-    init?(_ store: ClusterStore, loop: EventLoop) {
-        guard let gateway = store.etcd as? EtcdGateway else { return nil }
+    init(_ gateway: EtcdGateway, settings: ClusterSettings, loop: EventLoop) {
         self.gateway = gateway
         self.loop = loop
         endpointGateways = gateway.splitByEndpoint()
-        prefix = store.prefix
-        address = store.address
+        prefix = settings.address.prefix
+        address = settings.store
     }
 
     /// - Parameter completion: gets an error if the endpoints lead to a fenced log, or to two etcd clusters.
     func checkStart(completion: @escaping (StartupError?) -> Void) {
         poll { [self] endpoints in
-            if endpoints.contains(where: { $0.successorEpoch(among: endpoints) != nil }) {
-                return completion(fencedError)
-            }
+            if endpoints.contains(where: \.isReplaced) { return completion(fencedError) }
             guard Set(endpoints.map(\.etcdID)).count > 1 else { return completion(nil) }
             completion(error(because: "belong to different etcd clusters"))
         }
@@ -66,10 +66,10 @@ final class EtcdFence {
     func watch(ownEpoch: @escaping () -> Int32, onFenced: @escaping (StartupError) -> Void) {
         poll { [self] endpoints in
             guard !isEnded else { return }
-            let successorEpochs = endpoints.compactMap { $0.successorEpoch(among: endpoints) }
+            let successorEpochs = endpoints.compactMap(\.successorEpoch)
             if successorEpochs.contains(where: { $0 > ownEpoch() }) { return onFenced(fencedError) }
             // A broker of the recovered cluster keeps the replaced machines as endpoints until its next start.
-            gateway.avoid(endpoints.filter { $0.successorEpoch(among: endpoints) != nil }.map(\.url))
+            gateway.avoid(endpoints.filter(\.isReplaced).map(\.url))
             loop.schedule(after: Self.interval) { [self] in watch(ownEpoch: ownEpoch, onFenced: onFenced) }
         }
     }
@@ -79,7 +79,8 @@ final class EtcdFence {
     /// Reads all endpoints, and stores the fences that are missing.
     private func poll(completion: @escaping ([Endpoint]) -> Void) {
         let responses = ResultCollector<Endpoint?>(count: endpointGateways.count) { [self] responses in
-            let endpoints = responses.compactMap { $0 }
+            let responding = responses.compactMap { $0 }
+            let endpoints = responding.map { $0.findingSuccessor(among: responding) }
             storeFences(in: endpoints) { completion(endpoints) }
         }
         for (index, single) in endpointGateways.enumerated() {
@@ -95,7 +96,7 @@ final class EtcdFence {
     private func storeFences(in endpoints: [Endpoint], completion: @escaping () -> Void) {
         let writes = ResultCollector<Void>(count: endpoints.count) { _ in completion() }
         for (index, endpoint) in endpoints.enumerated() {
-            guard endpoint.log?.successorEpoch == nil, let epoch = endpoint.successorEpoch(among: endpoints) else {
+            guard endpoint.log?.successorEpoch == nil, let epoch = endpoint.successorEpoch else {
                 writes.put((), at: index)
                 continue
             }
