@@ -15,10 +15,6 @@ struct FetchSessionCache {
     /// Each partition of the cluster raises that limit by what its two followers need. A follower without a session would name
     /// all its partitions in every request.
     private static let memoryBytesPerPartition = 2 * FetchTarget.fixedMemoryBytes
-    /// The epoch of a request that opens a session.
-    static let initialEpoch: Int32 = 0
-    /// The epoch of a request that has no session.
-    private static let finalEpoch: Int32 = -1
     /// A session that has been idle for so long is removed even if the cache is not full.
     private static let abandonedAfter = Interval.seconds(600)
 
@@ -68,9 +64,9 @@ struct FetchSessionCache {
 
     /// Finds what a request's session ID and epoch stand for, and advances or closes the session that they name.
     mutating func resolve(sessionID: Int32, epoch: Int32, usesTopicIDs: Bool, now: MonotonicTime) -> Resolution {
-        if epoch == Self.initialEpoch || epoch == Self.finalEpoch {
+        if epoch == SessionEpoch.initial || epoch == SessionEpoch.final {
             if sessionID != 0 { remove(sessionID) }
-            return epoch == Self.finalEpoch ? .sessionless : .new
+            return epoch == SessionEpoch.final ? .sessionless : .new
         }
         guard let session = sessions[sessionID] else { return .rejected(.fetchSessionIdNotFound) }
         guard session.nextEpoch == epoch else { return .rejected(.invalidFetchSessionEpoch) }

@@ -48,7 +48,7 @@ enum FetchHandler {
                 return
             }
         }
-        if isFollower, parameters.sessionEpoch == FetchSessionCache.initialEpoch {
+        if isFollower, parameters.sessionEpoch == SessionEpoch.initial {
             // The request closes the session that it names, which only this shard could do.
             manager.sessions.remove(parameters.sessionId)
             let hasMoved = moveConnection(of: context, toOwnerOf: targets)

@@ -91,9 +91,8 @@ extension TopicRestorePlan {
     /// is shorter again. So ten epochs are skipped for each second of the point's age.
     fileprivate func raisingLeaderEpoch(of record: MetadataRecord) -> MetadataRecord {
         guard case .partition(var partition) = record else { return record }
-        let index = Int(partition.partition)
-        let atPoint =
-            index < backup.topic.partitions.count ? backup.topic.partitions[index].leaderEpoch : LeaderEpoch(0)
+        let key = TopicIDPartition(topicID: backup.topic.id, partition: partition.partition)
+        let atPoint = original.topics[key]?.leaderEpoch ?? LeaderEpoch(0)
         let skipped = min(max(now.ageMs(of: point.time), 0) / 100, Self.mostSkippedEpochs)
         let earlier = LeaderEpoch(atPoint.rawValue &+ Int32(skipped))
         partition.state.leaderEpoch = RestoredMetadata.leaderEpoch(after: earlier, in: original, now: now)
