@@ -17,3 +17,18 @@ def shifted_clock(shift):
         # Without this variable the library adds it, and a Swift program then no longer finds its arguments.
         "FAKETIME_SHARED": "/none /none",
     }
+
+
+class AdjustableClock:
+    """A wall clock that can jump while its process runs. `environment` has the variables for that process."""
+
+    def __init__(self, path):
+        self.path = path
+        self.shift("+0d")
+        self.environment = shifted_clock("+0d") | {"FAKETIME_TIMESTAMP_FILE": str(path), "FAKETIME_NO_CACHE": "1"}
+        del self.environment["FAKETIME"]
+
+    def shift(self, shift):
+        new = self.path.with_suffix(".new")
+        new.write_text(shift)
+        new.rename(self.path)

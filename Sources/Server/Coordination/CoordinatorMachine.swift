@@ -7,10 +7,14 @@ public struct CoordinatorTime: Sendable, Hashable {
     public var clock: MonotonicTime
     /// Records store this time.
     public var wall: WallTime
+    /// What is stored expires by this time. It is before `wall` while the broker doubts its clock.
+    public var expiry: WallTime
 
-    public init(clock: MonotonicTime, wall: WallTime) {
+    /// - Parameter expiry: nil for the same as `wall`.
+    public init(clock: MonotonicTime, wall: WallTime, expiry: WallTime? = nil) {
         self.clock = clock
         self.wall = wall
+        self.expiry = expiry ?? wall
     }
 }
 

@@ -51,7 +51,7 @@ public final class EventLoop {
     var slots = SlotTable()
     private let origin: MonotonicTime
     private var wheel = DeadlineWheel()
-    private var wallClock: WallTime?
+    private var readingOfTick: ClockReading?
     private var isTickRequested = false
     private var isEndOfTickRequested = false
     private(set) var isStopping = false
@@ -118,7 +118,7 @@ public final class EventLoop {
         // With whole milliseconds, the deadlines of event loops on one thread pass together.
         origin = now.startOfMillisecond
         due = now
-        expiryClock = ExpiryClock(wall: WallTime.current(), monotonic: now)
+        jumpDetector = ClockJumpDetector(wall: WallTime.current(), monotonic: now)
         scratch = Scratch(capacity: options.scratchBytes)
         inputBuffers = InputBufferPool(keeping: options.keptInputBytes)
         pieces = .allocate(capacity: 64)
@@ -126,27 +126,25 @@ public final class EventLoop {
 
     // MARK: - Time
 
-    private var expiryClock: ExpiryClock
-    /// Set on each loop of a broker that deletes things by their age.
+    private var jumpDetector: ClockJumpDetector
+    /// Set on each loop of a broker.
     public var referenceClock: ReferenceClock?
 
-    /// By how much the wall clock has jumped within the last day, forward if positive, or is ahead of `referenceClock`.
-    public var clockError: Interval {
-        let jump = expiryClock.jump(wall: wallTime, monotonic: now)
-        guard let lead = referenceClock?.lead(of: wallTime, at: now) else { return jump }
-        return max(jump, lead)
-    }
-
-    /// The time for deciding what is old enough to be deleted: see `ExpiryClock`.
-    public var expiryTime: WallTime { wallTime - max(clockError, .zero) }
-
     /// The wall clock, read at most once a tick.
-    public var wallTime: WallTime {
-        if let wallClock { return wallClock }
-        let time = WallTime.current()
-        wallClock = time
-        return time
+    public var clockReading: ClockReading {
+        if let readingOfTick { return readingOfTick }
+        let system = WallTime.current()
+        let jump = jumpDetector.jump(wall: system, monotonic: now)
+        let reading = ClockReading(system: system, jump: jump, skew: referenceClock?.skew(of: system, at: now))
+        readingOfTick = reading
+        return reading
     }
+
+    /// The time for deciding what is old enough to be deleted: see `ClockReading`.
+    public var expiryTime: WallTime { clockReading.earliest }
+
+    /// The time for everything else.
+    public var wallTime: WallTime { clockReading.latest }
 
     /// Runs `action` in the input phase of the first tick after `moment`, to the millisecond. Deadlines run in order of
     /// their time; those of the same millisecond in the order in which they were set.
@@ -194,7 +192,7 @@ public final class EventLoop {
     func tick(at start: MonotonicTime, eventCount: Int) -> MonotonicTime {
         now = start
         options.tickStopwatch?.start(at: now)
-        wallClock = nil
+        readingOfTick = nil
         isTickRequested = false
         statistics.ticks += 1
         if waker.isSignalled { receiveMessages() }

@@ -1,19 +1,35 @@
-"""One broker of a cluster has a wrong clock."""
+"""Brokers of a cluster have wrong clocks."""
+
+import json
+import time
 
 import pytest
 
 from testkit.brokers import StartFailed
 from testkit.cli import martlet
-from testkit.clocks import shifted_clock
+from testkit.clocks import AdjustableClock, shifted_clock
 from testkit.clusters import Cluster
 from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 
-def start_with_clock(broker, shift):
-    broker.prefix = ["env", *[f"{name}={value}" for name, value in shifted_clock(shift).items()]]
+def start_with(broker, environment):
+    broker.prefix = ["env", *[f"{name}={value}" for name, value in environment.items()]]
     broker.start()
+
+
+def start_with_clock(broker, shift):
+    start_with(broker, shifted_clock(shift))
+
+
+def restart_with_adjustable_clock(cluster, brokers, folder):
+    clock = AdjustableClock(folder / "clock")
+    for broker in brokers:
+        assert broker.stop() == 0
+        start_with(broker, clock.environment)
+    cluster.heal()
+    return clock
 
 
 def test_a_broker_does_not_start_until_its_clock_is_corrected(tmp_path):
@@ -59,3 +75,30 @@ def test_a_broker_that_starts_in_the_future_deletes_nothing_early(tmp_path):
             cluster.call("consume", "kept", "--from", "beginning", "--until-end", "--format", "{value}") == "record\n"
         )
         assert "ahead of the other brokers" in wrong.log_text()
+
+
+def test_two_clocks_that_have_jumped_keep_no_correct_broker_out(tmp_path):
+    with Cluster(tmp_path, {}) as cluster:
+        *wrong, correct = cluster.brokers
+        clock = restart_with_adjustable_clock(cluster, wrong, tmp_path)
+        clock.shift("+30d")
+        wait_until(lambda: all("jumped forward" in broker.log_text() for broker in wrong))
+        assert correct.stop() == 0
+        correct.start()
+
+
+def test_what_is_stored_while_the_clocks_are_set_back_does_not_expire_early(tmp_path):
+    with Cluster(tmp_path, {"offsets.retention.check.interval.ms": 100}) as cluster:
+        cluster.call("topic", "create", "stamped", "--partitions", "1")
+        cluster.call("config", "set", "--topic", "stamped", "message.timestamp.type=LogAppendTime")
+        clock = restart_with_adjustable_clock(cluster, cluster.brokers, tmp_path)
+        clock.shift("-30d")
+        wait_until(lambda: all("jumped back" in broker.log_text() for broker in cluster.brokers))
+        martlet("produce", "stamped", broker=cluster, input="record\n", status=0)
+        read = ["consume", "stamped", "--group", "readers", "--from", "beginning", "--until-end", "--json"]
+        record = json.loads(cluster.call(*read))
+
+        clock.shift("+0d")
+        wait_until(lambda: all("believed again" in broker.log_text() for broker in cluster.brokers))
+        assert cluster.call(*read) == ""
+        assert record["timestamp"] / 1000 > time.time() - 86_400

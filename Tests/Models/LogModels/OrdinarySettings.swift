@@ -18,6 +18,6 @@ extension CompactionOptions {
     package init(secret: (UInt64, UInt64), now: WallTime) {
         self.init(
             mapBytes: 128 << 20, mapLoadFactor: 0.9, bufferBytes: 512 << 10, maximumDecompressedSize: 64 << 20,
-            expiresDeletions: true, secret: secret, now: now)
+            expiresDeletions: true, secret: secret, now: now, expiryTime: now)
     }
 }

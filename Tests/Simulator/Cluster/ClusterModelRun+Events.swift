@@ -72,8 +72,7 @@ extension ClusterModelRun {
             guard member.hasStarted else { return }
             world.change { $0.hasClockJumped = true }
             let jump = Interval.seconds(generator.chance(0.5) ? -1_800 : 30 * 86_400)
-            // Each clock has its own error. If all running brokers agreed on a wrong time, no other could start.
-            member.broker?.setClockError(jump - .seconds(180 * Int64(member.id)))
+            member.broker?.setClockError(jump)
         }
     }
 

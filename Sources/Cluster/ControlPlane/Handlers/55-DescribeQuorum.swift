@@ -43,6 +43,9 @@ enum DescribeQuorumHandler {
             // A throttled response would look like a symptom.
             context.exemptBrokerFromQuotas()
             response.health = context.view.context.status.health.report(of: context.view.nodeID, at: .current())
+            // Two clocks that a bad time server has set must not outvote a correct one.
+            let clock = context.shard.loop.clockReading
+            if !clock.hasJumped { response.health?.timestamp = clock.system.timestamp }
         }
         if body.asksForSetup {
             response.setup = BrokerSetup(context.view)

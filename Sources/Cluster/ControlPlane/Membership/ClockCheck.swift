@@ -10,13 +10,7 @@ import MartletRuntime
 /// would expire records early. One that is far behind would write timestamps that look old to the others.
 ///
 /// The start fails only if at least two brokers tell their time, and all of these agree. So neither an unreachable broker nor
-/// one wrong clock can keep another broker out.
-///
-/// Waiting for a correction would not be safe:
-///
-/// 1. The broker starts a year behind, and its clock is corrected.
-/// 2. `ExpiryClock` ignores that jump for a day.
-/// 3. Meanwhile the coordinators store commits with last year's time.
+/// one wrong clock can keep another broker out. Nor can clocks that have jumped, since their brokers tell no time.
 struct ClockCheck {
     /// By how much this broker's clock may differ from the others.
     private static let tolerance = Interval.seconds(15 * 60)
@@ -64,7 +58,7 @@ struct ClockCheck {
         guard readings.count >= Self.minimumReadings, let earliest = readings.min(), let latest = readings.max(),
             latest - earliest <= Self.maximumSpread
         else { return nil }
-        let own = loop.wallTime
+        let own = loop.clockReading.system
         let difference = max(own, latest) - min(own, latest)
         guard difference > Self.tolerance else { return nil }
         let minutes = difference.milliseconds / 60_000

@@ -170,7 +170,7 @@ public struct GroupMachine: CoordinatorMachine {
         case .offsetExpiry:
             store.deleteOrphanedShares(&effects)
             offsets.expireOffsets(&effects)
-            history.expireHistories(at: effects.now.wall)
+            history.expireHistories(at: effects.now.expiry)
         }
     }
 

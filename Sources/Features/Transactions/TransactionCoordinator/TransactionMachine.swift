@@ -216,8 +216,8 @@ public struct TransactionMachine: CoordinatorMachine {
         case .completion(let id): complete(id, &effects)
         case .idExpiry:
             effects.schedule(.idExpiry, after: rules.idExpiryInterval)
-            transactions.expireCharges(before: effects.now.wall.timestamp - rules.producerExpiration)
-            let limit = effects.now.wall.timestamp - rules.idExpiration
+            transactions.expireCharges(before: effects.now.expiry.timestamp - rules.producerExpiration)
+            let limit = effects.now.expiry.timestamp - rules.idExpiration
             for id in transactions.filter({ !$1.state.isOpen && $1.updateTime <= limit }).map(\.key).sorted() {
                 effects.separate()
                 write(id, nil, &effects)
@@ -249,7 +249,7 @@ public struct TransactionMachine: CoordinatorMachine {
         for id in transactions.open.sorted() {
             guard let transaction = transactions[id] else { continue }
             if transaction.state == .ongoing {
-                effects.schedule(.timeout(id), after: timeLeft(transaction, at: effects.now.wall))
+                effects.schedule(.timeout(id), after: timeLeft(transaction, at: effects.now.expiry))
             } else if PlantedBug.abortForgottenAfterRestart.isOn, transaction.state == .prepareAbort {
                 complete(id, &effects)
             } else {
@@ -267,7 +267,7 @@ public struct TransactionMachine: CoordinatorMachine {
             dismissWaiting(for: id, &effects)
             guard let transaction = transactions[id] else { continue }
             if transaction.state == .ongoing {
-                let wait = max(timeLeft(transaction, at: effects.now.wall), TransactionRules.writeBackoff)
+                let wait = max(timeLeft(transaction, at: effects.now.expiry), TransactionRules.writeBackoff)
                 effects.schedule(.timeout(id), after: wait)
             } else if transaction.state.isPrepared {
                 // Only completion leads out of a prepared state, so the markers are written.

@@ -82,7 +82,7 @@ import MartletRuntime
     package var machine: Machine? { phase == .running ? coordinator.machine : nil }
 
     @usableFromInline var now: CoordinatorTime {
-        CoordinatorTime(clock: writer.loop.now, wall: writer.loop.expiryTime)
+        CoordinatorTime(clock: writer.loop.now, wall: writer.loop.wallTime, expiry: writer.loop.expiryTime)
     }
 
     // MARK: Commands

@@ -64,7 +64,6 @@ package final class LocalHealth: Sendable {
         var report = DescribeQuorumResponse.BrokerHealth(
             nodeId: nodeID.rawValue, shardStallMs: shardStall(at: now).milliseconds,
             directories: probes.map { .init(path: $0.path, stallMs: $0.stopwatch.elapsed(at: now).milliseconds) })
-        report.timestamp = WallTime.current().timestamp
         guard let assessment = assessment.current, now - assessment.time < LocalHealth.assessmentLifetime else {
             return report
         }

@@ -5,22 +5,21 @@ extension EventLoop {
     /// Logs from now on when the wall clock jumps, and when it is believed again.
     func logClockJumps() {
         let log = Logger(label: "broker")
-        var hasJumped = false
+        var wasInDoubt = false
         self.repeat(every: .seconds(1)) { [unowned self] in
-            let jump = clockError
-            let isOff = jump != .zero
-            guard isOff != hasJumped else { return }
-            hasJumped = isOff
-            guard hasJumped else {
-                log.info("the clock is believed again")
-                return
-            }
+            let clock = clockReading
+            let uncertainty = clock.latest - clock.earliest
+            let isInDoubt = uncertainty != .zero
+            guard isInDoubt != wasInDoubt else { return }
+            wasInDoubt = isInDoubt
+            guard isInDoubt else { return log.info("the clock is believed again") }
             log.warning(
-                jump > .zero
+                clock.system > clock.earliest
                     ? "the clock has jumped forward, or is ahead of the other brokers: "
                         + "for now, nothing expires sooner for it"
-                    : "the clock has jumped back: records may be refused for timestamps that seem to lie in the future",
-                metadata: ["seconds": .init(jump.milliseconds / 1_000)])
+                    : "the clock has jumped back, or is behind the other brokers: "
+                        + "for now, the broker goes on with the later time",
+                metadata: ["seconds": .init(uncertainty.milliseconds / 1_000)])
         }
     }
 }

@@ -27,11 +27,14 @@ public struct CompactionOptions: Sendable {
     public var expiresDeletions: Bool
     /// Random bits that are known nowhere else.
     public var secret: (UInt64, UInt64)
+    /// New delete horizons count from this time.
     public var now: WallTime
+    /// Delete horizons pass by this time. It is before `now` while the broker doubts its clock.
+    public var expiryTime: WallTime
 
     public init(
         mapBytes: Int, mapLoadFactor: Double, bufferBytes: Int, maximumDecompressedSize: Int, expiresDeletions: Bool,
-        secret: (UInt64, UInt64), now: WallTime
+        secret: (UInt64, UInt64), now: WallTime, expiryTime: WallTime
     ) {
         self.mapBytes = mapBytes
         self.mapLoadFactor = mapLoadFactor
@@ -40,6 +43,7 @@ public struct CompactionOptions: Sendable {
         self.expiresDeletions = expiresDeletions
         self.secret = secret
         self.now = now
+        self.expiryTime = expiryTime
     }
 }
 

@@ -168,7 +168,7 @@ struct SegmentCleaner: ~Copyable {
 
     private func hasExpired(_ header: RecordBatchHeader) -> Bool {
         guard options.expiresDeletions, !isDirty(header), let horizon = header.deleteHorizon else { return false }
-        return horizon <= options.now.timestamp
+        return horizon <= options.expiryTime.timestamp
     }
 
     private func horizon(for header: RecordBatchHeader, isWanted: Bool) -> BatchFilter.Horizon {

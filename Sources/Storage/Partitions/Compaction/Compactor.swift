@@ -105,7 +105,7 @@ final class Compactor {
         let now = resources.loop.expiryTime
         let begun = hosted.log.beginCompaction(lastStableOffset: hosted.backup.compactionLimit, now: now)
         guard let compaction = begun else { return false }
-        let options = options(for: hosted, now: now)
+        let options = options(for: hosted)
         let running = RunningCompaction(
             hosted.key, home: home.sender(home.index),
             bytesPerSecond: settings.bytesPerSecond.map { $0 / Double(settings.threads) })
@@ -128,12 +128,13 @@ final class Compactor {
         return true
     }
 
-    private func options(for hosted: HostedPartition, now: WallTime) -> CompactionOptions {
+    private func options(for hosted: HostedPartition) -> CompactionOptions {
         CompactionOptions(
             mapBytes: settings.mapBytes / settings.threads, mapLoadFactor: settings.mapLoadFactor,
             bufferBytes: max(settings.bufferBytes / settings.threads / 2, 4096),
             maximumDecompressedSize: resources.configuration.atStart.logs.maximumDecompressedBytes,
-            expiresDeletions: isFullyReplicated(hosted), secret: (random.next(), random.next()), now: now)
+            expiresDeletions: isFullyReplicated(hosted), secret: (random.next(), random.next()),
+            now: resources.loop.wallTime, expiryTime: resources.loop.expiryTime)
     }
 
     /// Whether every replica has all committed records. A replica without a role may know only old metadata.

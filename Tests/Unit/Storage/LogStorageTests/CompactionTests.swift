@@ -111,6 +111,16 @@ struct CompactionTests {
         #expect(try harness.table() == ["b": "1"])
     }
 
+    @Test func aClockInDoubtShortensNoTombstonesTime() throws {
+        configure { $0.deleteRetentionMs = 1000 }
+        try harness.append([Keyed("a", nil)])
+        try harness.roll()
+        try harness.compact { $0.expiryTime.timestamp -= 5000 }
+        try harness.roll()
+        try harness.compact { $0.now.timestamp += 5000 }
+        #expect(try harness.records().first?.key == "a")
+    }
+
     @Test func aCopiedTombstoneStaysAfterItsValueIsRemoved() throws {
         configure { $0.deleteRetentionMs = 1000 }
         let follower = try LogHarness(disk, "/t-1", configuration: harness.configuration)

@@ -62,6 +62,7 @@ final class ConsoleWorker {
         self.connectionLimit = connectionLimit
         self.manager = manager
         sockets = SocketClientLoop(loop, context: context)
+        loop.referenceClock = context.status.health.referenceClock
         loop.repeat(every: .seconds(1)) { [self] in
             for pool in pools.values { pool.expire() }
         }

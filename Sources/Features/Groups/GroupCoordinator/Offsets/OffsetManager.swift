@@ -238,7 +238,7 @@ struct OffsetManager {
         for (name, group) in store.groups.current where !store.rules.redriveGroups.contains(name) {
             for (topic, partitions) in store.offsets.groups[name] ?? [:] {
                 if group.isSubscribed(to: topic), !group.isEmpty { continue }
-                for (partition, offset) in partitions where isExpired(offset, of: group, at: effects.now.wall) {
+                for (partition, offset) in partitions where isExpired(offset, of: group, at: effects.now.expiry) {
                     if store.offsets.pending.contains(.init(group: name, topic: topic, partition: partition)) {
                         continue
                     }

@@ -76,7 +76,7 @@ struct ShareStateManager {
             case .alter(let resets):
                 if resets.isEmpty, store.groups[group] == nil { return [:] }
                 createGroupIfMissing(&effects)
-                try checkIsUnused(at: effects.now.wall)
+                try checkIsUnused(at: effects.now.expiry)
                 return alter(resets, effects: &effects)
             case .start(let resets):
                 if resets.isEmpty { return [:] }
@@ -85,7 +85,7 @@ struct ShareStateManager {
                 let started = statesWithAddedPartitions
                 return alter(resets.filter { started[$0.partition] == nil }, effects: &effects)
             case .delete(let topics):
-                try checkIsUnused(at: effects.now.wall)
+                try checkIsUnused(at: effects.now.expiry)
                 return delete(topics, effects: &effects)
             }
         }

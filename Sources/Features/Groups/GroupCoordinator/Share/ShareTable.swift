@@ -73,7 +73,8 @@ extension GroupStore {
             for (partition, state) in newestFirst {
                 let isNewName = !state.topicName.isEmpty && !keptNames.contains(state.topicName)
                 let hasSuccessor = image.topics[state.topicName] != nil
-                let isExpired = !hasSuccessor && now - (state.topicDeletionTime ?? now) >= rules.offsetRetention
+                let ageMs = effects.now.expiry.ageMs(of: state.topicDeletionTime ?? now)
+                let isExpired = !hasSuccessor && ageMs >= rules.offsetRetention
                 guard isNewName, !isExpired, keptNames.count < ShareTable.maximumDeletedTopics else {
                     write(.sharePartition(group, partition, nil), effects: &effects)
                     continue

@@ -1,7 +1,5 @@
-/// The time by which things are deleted: the wall clock, except that a jump forward counts only when it has lasted for a day.
-///
-/// A clock that is wrong by a month for a few seconds would otherwise have retention delete every record.
-public struct ExpiryClock: Sendable {
+/// Notices when the system's wall clock jumps against the monotonic clock. A jump is accepted when it has lasted for a day.
+public struct ClockJumpDetector: Sendable {
     /// A smaller change between two readings is a correction, and counts at once.
     static let tolerance = Interval.seconds(60)
     private static let probation = Interval.seconds(86_400)
@@ -18,9 +16,9 @@ public struct ExpiryClock: Sendable {
         let expected = accepted.wall + (monotonic - accepted.monotonic)
         let jump = wall - expected
         let since = doubtedSince ?? monotonic
-        let isLarge = wall > expected + ExpiryClock.tolerance || wall < expected - ExpiryClock.tolerance
-        guard isLarge, monotonic - since < ExpiryClock.probation else {
-            self = ExpiryClock(wall: wall, monotonic: monotonic)
+        let isLarge = wall > expected + Self.tolerance || wall < expected - Self.tolerance
+        guard isLarge, monotonic - since < Self.probation else {
+            self = ClockJumpDetector(wall: wall, monotonic: monotonic)
             return .zero
         }
         doubtedSince = since
