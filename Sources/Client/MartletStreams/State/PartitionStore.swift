@@ -7,7 +7,7 @@ import MartletClocks
 /// |-------------|----------------------------------------|---------------|------------------------------|
 /// | uncommitted | `Slot.current`                         | the operators | it is computed again         |
 /// | committed   | `Slot.committed`, and in the changelog | queries too   | it is read from the changelog |
-/// | saved       | also in the database                   | queries too   | it is there                  |
+/// | saved       | also in the database                   | queries too   | it is there, once synced     |
 ///
 /// A key that changes often is therefore written to the changelog once for each commit, and to the database once for each save.
 final class PartitionStore {

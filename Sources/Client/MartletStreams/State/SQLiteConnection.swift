@@ -1,6 +1,9 @@
 import CMartletSQLite
 
 /// A connection to a SQLite database, for one task at a time. It keeps each statement that it has prepared.
+///
+/// Changes outlast the connection only after `sync`. There is no journal, so a failed statement can leave half of its change.
+/// After an error, all calls therefore throw that error again, and the file keeps the state of the last sync.
 final class SQLiteConnection {
     enum Value {
         case integer(Int64?)
@@ -27,16 +30,34 @@ final class SQLiteConnection {
     /// `SQLITE_TRANSIENT`, which has SQLite copy a bound value.
     private static var copyValue: sqlite3_destructor_type { unsafeBitCast(-1, to: sqlite3_destructor_type.self) }
 
+    private static let settings = """
+        PRAGMA locking_mode = EXCLUSIVE;
+        PRAGMA page_size = \(PageTree.pageSize);
+        PRAGMA journal_mode = OFF;
+        PRAGMA synchronous = OFF;
+        """
+
     private let path: String
-    private let checksums = PageChecksums()
+    /// Nil for a database in memory.
+    private var adapter: PageTreeAdapter?
+    private var failure: StreamsError?
     private var handle: OpaquePointer?
     /// By the address of their text.
     private var statements: [UnsafePointer<UInt8>: OpaquePointer] = [:]
 
-    init(path: String) throws(StreamsError) {
+    init(path: String, maximumCachedTables: Int = PageTree.defaultCachedTables) throws(StreamsError) {
         self.path = path
         try check(sqlite3_open_v2(path, &handle, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, nil))
-        try check(checksums.install(in: handle))
+        guard let file = SQLiteFile(of: handle) else { return }
+        do {
+            // Without the lock, a file that another process is writing could look damaged, and would be deleted.
+            try file.lockExclusively()
+            let tree = try PageTree(file: file, maximumCachedTables: maximumCachedTables)
+            adapter = PageTreeAdapter(file: file, tree: tree)
+        } catch {
+            try check(error.code)
+        }
+        try execute(script: Self.settings)
     }
 
     deinit { close() }
@@ -46,13 +67,30 @@ final class SQLiteConnection {
         for statement in statements.values { sqlite3_finalize(statement) }
         statements = [:]
         sqlite3_close(handle.take())
+        adapter = nil
+        failure = StreamsError(.stateDirectory, "\(path) is closed")
+    }
+
+    /// Makes all changes so far durable, in one step.
+    func sync() throws(StreamsError) {
+        if let failure { throw failure }
+        precondition(sqlite3_get_autocommit(handle) != 0, "an open transaction has written only some of its pages")
+        do {
+            try adapter?.tree.sync()
+        } catch {
+            try check(error.code)
+        }
     }
 
     /// Runs several statements that have no parameters.
-    func execute(script: String) throws(StreamsError) { try check(sqlite3_exec(handle, script, nil, nil, nil)) }
+    func execute(script: String) throws(StreamsError) {
+        if let failure { throw failure }
+        try check(sqlite3_exec(handle, script, nil, nil, nil))
+    }
 
     /// Runs one statement, and calls `visit` for each row of its result.
     func run(_ sql: StaticString, _ values: Value..., visit: (Row) -> Void = { _ in }) throws(StreamsError) {
+        if let failure { throw failure }
         let statement = try prepared(sql)
         defer { sqlite3_reset(statement) }
         for (index, value) in values.enumerated() { try check(bind(value, at: Int32(index + 1), in: statement)) }
@@ -63,16 +101,11 @@ final class SQLiteConnection {
         }
     }
 
-    /// Makes all changes of `body`, or none.
+    /// Writes each page once for all changes of `body`, which may throw only the errors of this connection.
     func inTransaction(_ body: () throws -> Void) throws {
         try run("BEGIN")
-        do {
-            try body()
-            try run("COMMIT")
-        } catch {
-            try? run("ROLLBACK")
-            throw error
-        }
+        try body()
+        try run("COMMIT")
     }
 
     private func prepared(_ sql: StaticString) throws(StreamsError) -> OpaquePointer {
@@ -96,12 +129,15 @@ final class SQLiteConnection {
     }
 
     private func check(_ code: Int32) throws(StreamsError) {
-        switch code {
-        case SQLITE_OK, SQLITE_DONE: return
-        case SQLITE_BUSY:
-            throw StreamsError(.stateDirectory, "another process uses \(path): give each its own state directory")
-        case SQLITE_CORRUPT, SQLITE_NOTADB: throw StreamsError(.damagedState, "\(path) is damaged")
-        default: throw StreamsError(.stateDirectory, "\(path): \(String(cString: sqlite3_errmsg(handle)))")
-        }
+        guard code != SQLITE_OK, code != SQLITE_DONE else { return }
+        let error =
+            switch code {
+            case SQLITE_BUSY:
+                StreamsError(.stateDirectory, "another process uses \(path): give each its own state directory")
+            case SQLITE_CORRUPT, SQLITE_NOTADB: StreamsError(.damagedState, "\(path) is damaged")
+            default: StreamsError(.stateDirectory, "\(path): \(String(cString: sqlite3_errstr(code)))")
+            }
+        failure = error
+        throw error
     }
 }

@@ -36,14 +36,11 @@ struct Checkpoint {
 /// The local copy of all stores of one worker. It holds only what committed transactions have written.
 ///
 /// Losing its last changes, or all of it, loses nothing, since the changelogs have the same. So it is not synced at each
-/// commit. It only has to be consistent with its checkpoints, which SQLite's transactions ensure.
+/// commit. It only has to be consistent with its checkpoints, which `PageTree` ensures.
 final class StateDatabase {
     private static let schema = """
-        PRAGMA locking_mode = EXCLUSIVE;
-        PRAGMA journal_mode = WAL;
-        PRAGMA synchronous = NORMAL;
         PRAGMA cache_size = -8192;
-        BEGIN EXCLUSIVE;
+        BEGIN;
         CREATE TABLE IF NOT EXISTS worker (id TEXT NOT NULL);
         INSERT INTO worker SELECT lower(hex(randomblob(8))) WHERE NOT EXISTS (SELECT * FROM worker);
         CREATE TABLE IF NOT EXISTS stores (
@@ -74,9 +71,11 @@ final class StateDatabase {
         connection = try SQLiteConnection(path: directory.map(Self.file) ?? ":memory:")
         try connection.execute(script: Self.schema)
         try connection.run("SELECT id FROM worker") { workerID = $0.text(0) }
+        try connection.sync()
     }
 
     static func remove(from directory: String) throws {
+        // Earlier versions had a write-ahead log.
         for path in [file(in: directory) + "-wal", file(in: directory)]
         where FileManager.default.fileExists(atPath: path) {
             try FileManager.default.removeItem(atPath: path)
@@ -86,6 +85,9 @@ final class StateDatabase {
     private static func file(in directory: String) -> String { directory + "/state.sqlite" }
 
     func checkIsolation() { owner?.preconditionIsolated("a store is used only by its worker") }
+
+    /// Makes the changes of all stores durable. The next start finds the state of the last sync.
+    func sync() throws { try connection.sync() }
 
     func close() { connection.close() }
 

@@ -170,6 +170,7 @@ final class WorkerSession {
             assigned.task.rollBack()
             for store in assigned.task.stores { try store.save(emptyingCache: true) }
         }
+        try database.sync()
     }
 
     private func advanceRestorations(on worker: isolated Worker) throws {
@@ -333,6 +334,7 @@ final class WorkerSession {
         let isTimeToSave = .now >= nextSave
         guard isCacheFull || isTimeToSave else { return }
         for store in stores { try store.save(emptyingCache: isCacheFull) }
+        try database.sync()
         guard isTimeToSave else { return }
         nextSave = .now + Self.saveInterval
         try database.removeStores(

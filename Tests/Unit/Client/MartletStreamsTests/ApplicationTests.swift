@@ -139,6 +139,15 @@ struct ApplicationTests {
             try await round(4, restoring: 30)
             try Data(repeating: 7, count: 10_000).write(to: URL(filePath: site.directory() + "/state.sqlite"))
             try await round(5, restoring: 40)
+
+            // The disk drops all writes of a run, except those of the file's header.
+            let file = URL(filePath: site.directory() + "/state.sqlite")
+            let oldPages = try Data(contentsOf: file).dropFirst(4_096)
+            try await round(6, restoring: 0)
+            var damaged = try Data(contentsOf: file).prefix(4_096)
+            damaged.append(oldPages)
+            try damaged.write(to: file)
+            try await round(7, restoring: 60)
         }
     }
 
