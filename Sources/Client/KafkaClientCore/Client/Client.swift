@@ -3,14 +3,6 @@ import MartletKafkaConnections
 import MartletKafkaProtocol
 import MartletNetworking
 
-/// The broker to which a request is sent.
-public enum Destination: Sendable, Hashable {
-    case any
-    case controller
-    case node(Int32)
-    case leader(TopicPartition)
-}
-
 /// A change in the state of one of a client's connections.
 public enum ConnectionChange: Sendable {
     /// Requests can be sent.
@@ -246,16 +238,5 @@ extension MetadataRequest.MetadataRequestTopic {
     package init(name: String) {
         self.init()
         self.name = name
-    }
-}
-
-extension Destination {
-    var name: String {
-        switch self {
-        case .any: "a broker"
-        case .controller: "the controller"
-        case .node(let id): "broker \(id)"
-        case .leader(let partition): "the leader of \(partition)"
-        }
     }
 }
