@@ -63,7 +63,7 @@ public struct KafkaProducer: Sendable {
     /// - Parameters:
     ///   - record: what to write.
     ///   - onDelivery: gets the result on the client's thread, and must not block. Without it, a record that cannot be
-    ///     written is logged, and makes the next ``flush()`` or the end of the producer's scope throw. Later records are
+    ///     written is logged, and makes every later ``flush()`` and the end of the producer's scope throw. Later records are
     ///     still written. In a transaction any failed record aborts the transaction, even with a handler.
     /// - Throws: if the record was not accepted; `onDelivery` is not called then.
     public func enqueue(
@@ -82,11 +82,11 @@ public struct KafkaProducer: Sendable {
 
     /// Waits until all records that were accepted so far have their results.
     ///
-    /// A failure is thrown to one caller, who need not be the task that has enqueued the record. So tasks that share a
-    /// producer, and each depend on their own records, use ``send(contentsOf:)``.
+    /// It covers the records of all tasks since the producer was opened. So after a loss it never succeeds again, and you
+    /// repeat the work with a new producer. A task that needs the result of only its own records uses ``send(contentsOf:)``.
     ///
-    /// - Throws: if a record that was enqueued without `onDelivery` has failed, and no earlier flush has thrown that. In a
-    ///   transaction, if any record has failed.
+    /// - Throws: if a record that was enqueued without `onDelivery` has ever failed, with ``KafkaError/isInDoubt`` since
+    ///   others may be written. In a transaction, if any of its records has failed.
     public func flush() async throws {
         try await driver.call(isChange: true) { $0.flush($1) }
         try throwLoss()
@@ -101,9 +101,8 @@ public struct KafkaProducer: Sendable {
         try throwLoss()
     }
 
-    /// The caller takes the loss, and not the driver: a flush that is cancelled must leave it for the next one.
     private func throwLoss() throws(KafkaError) {
-        if let loss = buffer.withLock({ $0.takeLoss() }) { throw loss }
+        if let error = buffer.withLock({ $0.flushError(transaction: transactionNumber) }) { throw error }
     }
 
     /// Hands a record to the buffer. Returns what to wait for if there is no memory for it yet.

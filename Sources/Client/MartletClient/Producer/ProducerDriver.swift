@@ -107,6 +107,8 @@ final class ProducerDriver: Driver {
             loss.message = "an enqueued record was not written: \(loss.message)"
             // Repeating a flush does not send the record again. Repeating a transaction does.
             loss.isRetriable = loss.isRetriable && isTransactional
+            // The error also reaches tasks whose own records are written.
+            loss.isInDoubt = loss.isInDoubt || !isTransactional
             buffer.withLock { _ = $0.recordLoss(loss) }
             if !isTransactional {
                 reporter.log(.error, "enqueued records were not written", ["error": "\(unhandledError)"])

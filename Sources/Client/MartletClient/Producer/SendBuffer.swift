@@ -68,8 +68,12 @@ struct SendBuffer {
     private var state = State.open
     /// The number of the newest transaction; nil without transactions.
     private var transaction: Int?
-    /// The error of the first lost record that had no handler, until a flush has thrown it. In a transaction it is that of
-    /// the first of any, and stays.
+    /// The error of the first lost record that had no handler. In a transaction it is that of the first of any. Only a new
+    /// transaction clears it. If a flush did:
+    ///
+    /// 1. Task A enqueues a record, which is lost.
+    /// 2. The flush of task B throws the error, and clears it.
+    /// 3. The flush of task A succeeds, and A commits the input of its record.
     private var firstLoss: KafkaError?
     /// `buffer.memory` in bytes. The last record or list that is accepted may exceed it.
     private let limit: Int
@@ -155,7 +159,7 @@ struct SendBuffer {
 
     // MARK: Changes of the state
 
-    /// Keeps a record's error for the next flush, and fails the transaction if there is one. Returns the first loss, which
+    /// Keeps a record's error for all later flushes, and fails the transaction if there is one. Returns the first loss, which
     /// in a transaction is the cause of later ones.
     @discardableResult
     mutating func recordLoss(_ error: KafkaError) -> KafkaError {
@@ -167,8 +171,10 @@ struct SendBuffer {
         return error
     }
 
-    /// The error for a flush to throw.
-    mutating func takeLoss() -> KafkaError? { transaction == nil ? firstLoss.take() : firstLoss }
+    /// The error for a flush to throw. The losses of an earlier transaction are forgotten, so its flush cannot succeed.
+    ///
+    /// - Parameter transaction: the one that the caller's producer was made for.
+    func flushError(transaction: Int?) -> KafkaError? { transaction == self.transaction ? firstLoss : .closed }
 
     /// Fails a transaction that is still open because of an invalid record. Otherwise a caller that ignores the error
     /// would commit the transaction without that record.

@@ -148,7 +148,7 @@ public struct TransactionalProducer: Sendable {
         do {
             value = try await body(transaction)
             producer.buffer.withLock { $0.beginDraining() }
-            try await producer.flush()
+            try await transaction.flush()
             if let input { try await sendOffsets(of: input) }
         } catch {
             throw await abort(after: error)

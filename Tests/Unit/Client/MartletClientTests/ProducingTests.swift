@@ -114,11 +114,9 @@ struct ProducingTests {
             let small = test.name + "-small"
             try await test.client.admin.createTopic(small, settings: ["max.message.bytes": "1000"])
             let large = ProducerRecord(topic: small, value: String(repeating: "x", count: 2_000))
-            // The second loss has no flush, so the end of the scope throws it.
+            // This loss has no flush, so the end of the scope throws it.
             await expectError(.recordTooLarge) {
                 try await test.client.withProducer { producer in
-                    try await producer.enqueue(large)
-                    await expectError(.recordTooLarge) { try await producer.flush() }
                     try await producer.enqueue(test.record("a"))
                     try await producer.flush()
                     try await producer.enqueue(large)
@@ -135,6 +133,45 @@ struct ProducingTests {
                 }
             }
             #expect(try await test.values() + test.values(small) == ["a", "b"])
+        }
+    }
+
+    @Test func theFlushOfAnotherTaskDoesNotHideALoss() async throws {
+        try await Fixture.run { test in
+            await expectError(.notFound) {
+                try await test.client.withProducer { producer in
+                    try await producer.enqueue(test.record("lost", in: 9))
+                    let other = Task {
+                        try await producer.enqueue(test.record("a"))
+                        try await producer.flush()
+                    }
+                    let error = await expectError(.notFound) { try await other.value }
+                    #expect(error?.isInDoubt == true && error?.isRetriable == false)
+                    await expectError(.notFound) { try await producer.flush() }
+                    try await producer.enqueue(test.record("b"))
+                    try await producer.send(contentsOf: [test.record("c")])
+                    try await producer.send(test.record("d"))
+                }
+            }
+            let values = try await test.values()
+            #expect(values == ["a", "b", "c", "d"])
+        }
+    }
+
+    @Test func theNextTransactionDoesNotHideALoss() async throws {
+        try await Fixture.run { test in
+            try await test.client.withTransactionalProducer(id: test.name) { producer in
+                var aborted: KafkaProducer?
+                await expectError(.notFound) {
+                    try await producer.withTransaction { transaction in
+                        aborted = transaction
+                        try await transaction.enqueue(test.record("lost", in: 9))
+                    }
+                }
+                try await producer.withTransaction { try await $0.enqueue(test.record("a")) }
+                await expectError(.closed) { try await aborted?.flush() }
+            }
+            #expect(try await test.values() == ["a"])
         }
     }
 

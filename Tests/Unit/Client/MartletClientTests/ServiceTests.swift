@@ -31,8 +31,9 @@ struct ServiceTests {
         }
         try await FaultyProxy.run(configure: configure) { test, _ in
             try await test.write("a", "b")
-            try await test.client.producer.enqueue(test.record("lost", in: 9))
-            try? await test.client.producer.flush()
+            await expectError(.notFound) {
+                try await test.client.withProducer { try await $0.enqueue(test.record("lost", in: 9)) }
+            }
             try await test.client.withTransactionalProducer(id: test.name) { try await $0.withTransaction { _ in } }
             try await test.member { consumer in
                 _ = try await consumer.take(2)
