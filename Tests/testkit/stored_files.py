@@ -51,6 +51,7 @@ PARTITION_FILES = [
     FileKind("*.start"),
     FileKind("compacted-segments"),
     FileKind("leader-epoch-checkpoint"),
+    FileKind("offset-checksums"),
     FileKind("offset-gaps"),
     FileKind("partition.metadata"),
     FileKind("transaction-index-checksums"),

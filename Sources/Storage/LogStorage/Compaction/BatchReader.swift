@@ -29,7 +29,7 @@ struct BatchReader: ~Copyable {
         endOffset = segment.nextOffset
         window = FileWindow(file, end: segment.writtenSize, size: max(bufferSize, RecordBatchHeader.size))
         expectedOffset = segment.baseOffset
-        offsets = OffsetVerifier(of: segment, expectedOffset: segment.baseOffset)
+        offsets = OffsetVerifier(checksums: segment.offsetChecksums, expectedOffset: segment.baseOffset)
     }
 
     var isAtEnd: Bool { position >= window.end }

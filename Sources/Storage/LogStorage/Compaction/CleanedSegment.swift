@@ -12,11 +12,6 @@ struct CleanedSegment: ~Copyable {
     private let bufferSize: Int
     private var buffer: ByteWriter
     private var unsynced = 0
-    private var blockChecksums: [OffsetChecksum] = []
-    private var hasGaps = false
-
-    /// Without a gap, the batches confirm each other's offsets.
-    var offsetChecksums: [OffsetChecksum] { hasGaps ? blockChecksums : [] }
 
     /// The file is synced after so many bytes: in small steps, so that a producer's sync never waits for all of it.
     private static var syncInterval: Int { Threshold.compactionSync.isSmall ? 1_024 : 8 << 20 }
@@ -38,7 +33,7 @@ struct CleanedSegment: ~Copyable {
         guard segment.size + Int64(batch.count) <= Int64(Int32.max) else {
             throw .outgrown(segment: segment.baseOffset)
         }
-        addToChecksum(header)
+        segment.offsetChecksums.add(header, at: segment.size)
         segment.add(header, at: segment.size, indexInterval: indexInterval)
         do {
             if buffer.count + batch.count > bufferSize { try flush() }
@@ -58,13 +53,6 @@ struct CleanedSegment: ~Copyable {
     }
 
     mutating func keep(_ transaction: AbortedTransaction) { segment.abortedTransactions.append(transaction) }
-
-    private mutating func addToChecksum(_ header: RecordBatchHeader) {
-        if header.baseOffset > segment.nextOffset { hasGaps = true }
-        let block = OffsetChecksum.block(at: segment.size)
-        while blockChecksums.count <= block { blockChecksums.append(OffsetChecksum()) }
-        blockChecksums[block].add(header)
-    }
 
     private mutating func flush() throws(FileError) {
         guard buffer.count > 0 else { return }
@@ -112,7 +100,6 @@ struct CleanedSegment: ~Copyable {
         segment.exists = true
         segment.isSealed = true
         segment.version = .compacted
-        segment.offsetChecksums = offsetChecksums
         segment.isBeingNamed = true
         return SegmentReplacement(segment: segment, replaced: replaced, location: location)
     }

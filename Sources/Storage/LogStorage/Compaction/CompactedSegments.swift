@@ -9,12 +9,11 @@ import MartletRecords
 ///
 /// Compaction never adds a record, and never ends a segment earlier. So a list that is outdated itself makes no file damaged.
 struct CompactedSegments {
-    /// A line with four numbers, and a line with three for each of the checksums. Earlier versions skip those.
+    /// A line with four numbers. Other lines are skipped.
     struct Entry {
         var offsets: Range<Int64>
         var size: Int64 = 0
         var recordCount: Int64 = 0
-        var offsetChecksums: [OffsetChecksum] = []
     }
 
     private let location: LogLocation
@@ -31,8 +30,6 @@ struct CompactedSegments {
             let fields = line.compactMap { Int64($0) }
             if fields.count == 4, 0 <= fields[0], fields[0] < fields[1] {
                 entries[fields[0]] = Entry(offsets: fields[0]..<fields[1], size: fields[2], recordCount: fields[3])
-            } else if fields.count == 3 {
-                entries[fields[0]]?.offsetChecksums.append(OffsetChecksum(offsetSum: fields[1], hashSum: fields[2]))
             }
         }
     }
@@ -40,15 +37,9 @@ struct CompactedSegments {
     /// Lists a segment whose file has its final name, in place of those that it replaces and those before `firstOffset`.
     mutating func add(_ segment: Segment, firstOffset: Int64) throws(FileError) {
         let offsets = segment.baseOffset..<segment.nextOffset
-        if let known = entries[segment.baseOffset], known.offsets == offsets, known.size == segment.size,
-            known.offsetChecksums == segment.offsetChecksums
-        {
-            return
-        }
+        if let known = entries[segment.baseOffset], known.offsets == offsets, known.size == segment.size { return }
         entries = entries.filter { $0.key >= firstOffset && !offsets.contains($0.key) }
-        var entry = try measure(segment, upTo: segment.nextOffset)
-        entry.offsetChecksums = segment.offsetChecksums
-        entries[segment.baseOffset] = entry
+        entries[segment.baseOffset] = try measure(segment, upTo: segment.nextOffset)
         _ = try storeUnlessDiskFull()
     }
 
@@ -97,7 +88,6 @@ struct CompactedSegments {
         var lines: [String] = []
         for (base, entry) in entries.sorted(by: { $0.key < $1.key }) {
             lines.append("\(base) \(entry.offsets.upperBound) \(entry.size) \(entry.recordCount)")
-            lines += entry.offsetChecksums.map { "\(base) \($0.offsetSum) \($0.hashSum)" }
         }
         return try location.fileSystem.replaceUnlessDiskFull(path, with: TextCheckpoint.encode(lines), sync: true)
     }
@@ -109,8 +99,7 @@ extension LogRecoverer {
         let list = try disk { () throws(FileError) in try CompactedSegments(in: location) }
         listedEnd = list.entries.values.map(\.offsets.upperBound).max() ?? 0
         for index in segments.indices.dropLast() {
-            guard let entry = list.entries[segments[index].baseOffset] else { continue }
-            segments[index].offsetChecksums = entry.offsetChecksums
+            guard list.entries[segments[index].baseOffset] != nil else { continue }
             let isOutdated = try disk { () throws(FileError) in try list.isOutdated(segments[index]) }
             segments[index].version = isOutdated ? .outdated : .compacted
             if isOutdated { try rebuild(from: segments[index].baseOffset) }

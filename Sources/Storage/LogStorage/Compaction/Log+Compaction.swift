@@ -153,6 +153,7 @@ extension Log {
         segments.segments.replaceSubrange(replaced, with: [replacement.segment])
         segments.hints.removeAll()
         hasGaps = true
+        syncState.dirty.offsetChecksums = true
         generation += 1
     }
 

@@ -46,8 +46,8 @@ struct SegmentCleaner: ~Copyable {
                 let isLast = segment.baseOffset == last.baseOffset
                 isChanged = try copy(segment, isLastOfGroup: isLast, map, into: &target, host) || isChanged
             }
-            // A segment whose gaps were copied from another replica gets its checksums now.
-            if target.offsetChecksums != first.offsetChecksums { isChanged = true }
+            // A segment whose gaps recovery could not know gets its checksums now.
+            if first.offsetChecksums.isEmpty, !target.segment.offsetChecksums.isEmpty { isChanged = true }
             guard isChanged else {
                 try SegmentReplacement.remove(first.baseOffset, location)
                 return nil

@@ -16,6 +16,8 @@ enum LogFiles {
     static let transactionChecksums = "transaction-index-checksums"
     /// See `CompactedSegments`.
     static let compactedSegments = "compacted-segments"
+    /// See `OffsetChecksumFile`.
+    static let offsetChecksums = "offset-checksums"
     static let deletedSuffix = ".deleted"
     static let cleanedSuffix = ".cleaned"
     static let swapSuffix = ".swap"

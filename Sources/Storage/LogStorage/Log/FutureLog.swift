@@ -141,7 +141,7 @@ public struct FutureLog: Sendable {
             || LogFiles.upgradeOffset(name) != nil || name.hasSuffix(LogFiles.cutSuffix)
             || [
                 LogFiles.leaderEpochCheckpoint, LogFiles.transactionChecksums, LogFiles.partitionMetadata,
-                LogFiles.gapMarker, LogFiles.lostSummaryMarker, LogFiles.compactedSegments,
+                LogFiles.gapMarker, LogFiles.lostSummaryMarker, LogFiles.compactedSegments, LogFiles.offsetChecksums,
             ].contains(name)
     }
 

@@ -75,10 +75,12 @@ extension Log {
         guard mustRoll || isTaken || staged.isEmpty else { return }
         let before = savepoint
         let snapshot = mustRoll ? beginSegment(now: now) : nil
+        let continuesWrite = isTaken && !mustRoll
+        let offsetChecksums = continuesWrite ? staged[0].offsetChecksums : segments.active.offsetChecksums
         staged.append(
             StagedWrite(
-                segment: segments.active.baseOffset, position: segments.active.size, before: before, snapshot: snapshot)
-        )
+                segment: segments.active.baseOffset, position: segments.active.size, before: before, snapshot: snapshot,
+                offsetChecksums: offsetChecksums))
     }
 
     @inline(__always)
@@ -86,6 +88,7 @@ extension Log {
         let header = batch.header
         precondition(header.baseOffset >= logEndOffset, "a batch does not overlap the one before")
         let group = staged.count - 1
+        staged[group].offsetChecksums.add(header, at: segments.active.size)
         segments.active.stage(batch, indexInterval: configuration.indexIntervalBytes, now: now)
         if header.baseOffset > logEndOffset { staged[group].hasGap = true }
         logEndOffset = header.nextOffset

@@ -6,7 +6,7 @@ extension Log {
     /// Whether a sync is due, or will be when the one under way has ended: as `flush.messages` and `flush.ms` say,
     /// after a roll, and when logged writes are to be released.
     public func isSyncDue(now: WallTime) -> Bool {
-        isActiveDue(now: now) || snapshots.hasWaiting || syncState.dirty.logStart
+        isActiveDue(now: now) || snapshots.hasWaiting || syncState.dirty.logStart || syncState.dirty.offsetChecksums
     }
 
     /// Makes a sync of all written batches due, whatever `flush.messages` says.
@@ -63,10 +63,17 @@ extension Log {
             startMarker: dirty.logStart ? startMarker : nil,
             transactionChecksums: hasTransactions || syncsTransactionIndex
                 ? TransactionChecksums(segments.segments).encode() : nil,
+            offsetChecksums: dirty.offsetChecksums || !newSnapshots.isEmpty ? offsetChecksumFile : nil,
             isDirectoryDirty: dirty.directory || !seals.isEmpty, snapshots: newSnapshots,
             obsoleteSnapshots: obsoleteSnapshots,
             transactionIndex: syncsTransactionIndex
                 ? location.path(segments.active.baseOffset, .transactionIndex) : nil, location: location)
+    }
+
+    /// The content for the file of the offset checksums; nil if the log needs none.
+    var offsetChecksumFile: OffsetChecksumFile? {
+        guard hasGaps || segments.segments.contains(where: { !$0.offsetChecksums.isEmpty }) else { return nil }
+        return OffsetChecksumFile(of: segments.segments)
     }
 
     func snapshotAtEnd(beginsSegment: Bool) -> WaitingSnapshot {
@@ -119,6 +126,7 @@ extension Log {
         guard logEndOffset > segments.segments[0].baseOffset || segments.active.exists else { return nil }
         if PlantedBug.closedBeforeLastSync.isOn { return nil }
         if isSmall {
+            if !segments.active.offsetChecksums.isEmpty { syncState.dirty.offsetChecksums = true }
             // The next start reads the batches, which is as fast as reading indexes and a snapshot.
             let isDurable = syncState.isEverythingSynced && !segments.active.isDirty && !snapshots.hasWaiting
             return isDurable ? nil : makeSync(includingActive: true)
@@ -127,7 +135,7 @@ extension Log {
         let isSnapshotCurrent =
             snapshots.offsets.last == logEndOffset && syncedOffset == logEndOffset && !snapshots.hasWaiting
         if isSnapshotCurrent, !syncState.dirty.leaderEpochs, !syncState.dirty.transactionChecksums,
-            !segments.active.hasPendingIndexEntries
+            !syncState.dirty.offsetChecksums, !segments.active.hasPendingIndexEntries
         {
             return nil
         }

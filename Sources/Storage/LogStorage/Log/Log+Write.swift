@@ -56,6 +56,7 @@ extension Log {
         isWriteInFlight = false
         if nextWriteHasFirstGap {
             hasGaps = true
+            syncState.dirty.offsetChecksums = true
             syncState.dirty.directory = true
         }
         completeNextWrite(result, now: now, isLogged: isLogged)
@@ -73,6 +74,7 @@ extension Log {
         }
         if let result { segments.segments[index].adopt(result) }
         segments.segments[index].written(upTo: end, flushed: indexFlush)
+        segments.segments[index].offsetChecksums = staged[0].offsetChecksums
         if !segments.segments[index].exists {
             segments.segments[index].exists = true
             syncState.segmentCreated()

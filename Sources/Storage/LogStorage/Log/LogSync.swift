@@ -38,6 +38,7 @@ public struct LogSync: Sendable {
     let canRebuildLeaderEpochs: Bool
     let startMarker: StartMarker?
     let transactionChecksums: [UInt8]?
+    let offsetChecksums: OffsetChecksumFile?
     let isDirectoryDirty: Bool
     let snapshots: [WaitingSnapshot]
     let obsoleteSnapshots: [Int64]
@@ -48,7 +49,8 @@ public struct LogSync: Sendable {
 
     /// The directory whose names have to be made durable as well.
     public var directory: String? {
-        isDirectoryDirty || leaderEpochs != nil || transactionChecksums != nil ? location.directory : nil
+        let replacesFile = leaderEpochs != nil || transactionChecksums != nil || offsetChecksums != nil
+        return isDirectoryDirty || replacesFile ? location.directory : nil
     }
 
     /// How many segments have batches or indexes that are not durable.
@@ -82,6 +84,8 @@ public struct LogSync: Sendable {
             _ = try location.fileSystem.replaceUnlessDiskFull(
                 "\(location.directory)/\(LogFiles.transactionChecksums)", with: transactionChecksums, sync: true)
         }
+        // Recovery computes the checksums that the file lacks.
+        _ = try offsetChecksums?.storeUnlessDiskFull(in: location)
         return remainder
     }
 

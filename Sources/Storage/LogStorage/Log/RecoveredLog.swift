@@ -55,6 +55,10 @@ public struct RecoveredLog: Sendable {
     public mutating func markUpgraded() throws(FileError) {
         guard !hasGaps, segments.segments.count > 1 else { return }
         upgradeOffset = segments.active.baseOffset
+        // Recovery has assumed that these segments have no gaps, which must not be stored.
+        for (index, segment) in segments.segments.dropLast().enumerated() where segment.offsetChecksums.isEmpty {
+            segments.segments[index].offsetChecksums = OffsetChecksums(nextOffset: segment.baseOffset)
+        }
         do {
             try segments.location.createMarker(LogFiles.digits(upgradeOffset) + LogFiles.upgradeSuffix)
         } catch {

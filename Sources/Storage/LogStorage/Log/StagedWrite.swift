@@ -9,6 +9,8 @@ struct StagedWrite {
     let before: Savepoint
     /// The producers at the beginning of the segment, if it was begun for these batches.
     let snapshot: WaitingSnapshot?
+    /// Those of the segment once these batches are written.
+    var offsetChecksums: OffsetChecksums
     var pieces: [UnsafeRawBufferPointer] = []
     var byteCount: Int64 = 0
     /// Whether offsets are missing in front of one of the batches.

@@ -13,6 +13,8 @@ struct SyncState {
         var leaderEpochs = false
         /// Compaction changed transaction indexes since their checksums were written.
         var transactionChecksums = false
+        /// The offset checksums cannot wait for the next producer snapshot. That alone makes a sync due.
+        var offsetChecksums = false
         /// The log's start has moved since the leader epochs' file was written. That alone makes a sync due.
         var logStart = false
         /// A file was closed with writes that were not synced: see `LogSync.needsVolumeSync`.

@@ -24,6 +24,7 @@ struct LogInventory {
     /// See `Log.upgradeOffset`.
     private(set) var upgradeOffset: Int64 = 0
     private(set) var hasCompactedSegments = false
+    private(set) var hasOffsetChecksums = false
     /// Files left by interrupted operations, which are to be removed.
     private(set) var leftovers: [String] = []
     /// Base offsets of complete replacement segments that still have their `.swap` names.
@@ -60,6 +61,8 @@ struct LogInventory {
             hasGaps = true
         } else if name == LogFiles.compactedSegments {
             hasCompactedSegments = true
+        } else if name == LogFiles.offsetChecksums {
+            hasOffsetChecksums = true
         } else if let offset = LogFiles.upgradeOffset(name) {
             upgradeOffset = offset
         } else if let offset = LogFiles.restartOffset(name) {

@@ -234,6 +234,10 @@ extension LogRecoverer {
             throw .damaged(position: damaged, expectedOffset: expected)
         }
         guard let last else { return }
+        let found = OffsetChecksum.Batch(last.header, at: last.position)
+        if let stored = storedLastBatch(ofSegment: index), stored != found, stored.isSameExceptForOffset(as: found) {
+            throw .damaged(position: last.position, expectedOffset: segments[index].nextOffset)
+        }
         if index + 1 < segments.count, !isEpochStored(of: last.header), let next = try firstHeader(index + 1),
             hasRaisedEpoch(last.header, before: next)
         {
@@ -259,6 +263,7 @@ extension LogRecoverer {
         _ header: RecordBatchHeader, at position: Int64, _ file: any File, _ index: Int
     ) throws(ReadFailure) {
         segments[index].add(header, at: position, indexInterval: configuration.indexIntervalBytes)
+        lastBatch = OffsetChecksum.Batch(header, at: position)
         if header.nextOffset > replayedTo { try apply(header, at: position, file, index) }
     }
 

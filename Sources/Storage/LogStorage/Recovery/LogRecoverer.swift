@@ -67,6 +67,9 @@ struct LogRecoverer {
     var upgradeOffset: Int64 = 0
     /// Where the last of the `CompactedSegments` ends.
     var listedEnd: Int64 = 0
+    var storedOffsetChecksums = OffsetChecksumFile(of: [])
+    /// The last batch that was walked over.
+    var lastBatch: OffsetChecksum.Batch?
 
     /// Whether the last stop was a clean one, so that the recovery point is the log's end.
     let wasCleanShutdown: Bool
@@ -112,6 +115,7 @@ struct LogRecoverer {
             try dropSegments(before: logStart)
         }
         try store(end: end, logStart: logStart)
+        try recoverOffsetChecksums()
         try disk { () throws(FileError) in try storeMarkers(logStart: logStart) }
         if end < listedEnd {
             try disk { () throws(FileError) in try CompactedSegments.forget(end..<listedEnd, in: location) }
@@ -153,6 +157,9 @@ struct LogRecoverer {
         }
         if !hasEpochs { try rebuildEpochs() }
         if inventory.hasCompactedSegments { try checkCompactedSegments() }
+        if inventory.hasOffsetChecksums {
+            storedOffsetChecksums = try disk { () throws(FileError) in try OffsetChecksumFile(in: location) }
+        }
         try findIncompleteSegment(inventory)
         let hasSnapshot = try loadSnapshot(inventory)
         if !hasSnapshot || !hasEpochs || inventory.isSummaryLost { try markSummaryLost() }

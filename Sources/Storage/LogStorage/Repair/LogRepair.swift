@@ -36,7 +36,9 @@ extension Log {
         }
         isTruncating = true
         generation += 1
-        let files = RepairedFiles(repair: repair, segments: segments, epochs: repairedEpochs, start: startMarker)
+        let files = RepairedFiles(
+            repair: repair, segments: segments, epochs: repairedEpochs, offsetChecksums: offsetChecksumFile,
+            start: startMarker)
         return LogTruncation(
             change: .repair(files), location: location, configuration: configuration, recoveryPoint: syncedOffset,
             logStartOffset: localStartOffset, now: now)
@@ -49,6 +51,7 @@ struct RepairedFiles: Sendable {
     /// The log as it is in memory, which the damage has not reached.
     let segments: SegmentSet
     let epochs: LeaderEpochCache
+    let offsetChecksums: OffsetChecksumFile?
     let start: StartMarker
 
     private var location: LogLocation { segments.location }
@@ -59,6 +62,7 @@ struct RepairedFiles: Sendable {
         try keepEnd()
         try start.raise(in: location)
         try fileSystem.replace(location.leaderEpochsPath, with: epochs.encode(), sync: true)
+        _ = try offsetChecksums?.storeUnlessDiskFull(in: location)
         switch repair {
         case .segments(let new):
             try new.catchUp(toSize: segments.segments[segments.index(containing: new.end.segment)].writtenSize)

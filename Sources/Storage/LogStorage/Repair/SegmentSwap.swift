@@ -50,5 +50,6 @@ struct SegmentSwap: Sendable {
         }
         try fileSystem.syncDirectory(location.directory)
         try CompactedSegments.forget(offsets, in: location)
+        try OffsetChecksumFile.forget(offsets, in: location)
     }
 }

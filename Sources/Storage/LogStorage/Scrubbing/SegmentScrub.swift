@@ -133,7 +133,7 @@ struct SegmentScrub: Sendable {
         var walker = BatchWalker(
             file, .blocking, from: start.position, to: segment.writtenSize, expectedOffset: start.expectedOffset,
             offsetLimit: segment.offsetLimit, skipping: segment.damage, window: BatchWalker.contentWindow)
-        var offsets = OffsetVerifier(of: segment, expectedOffset: start.expectedOffset)
+        var offsets = OffsetVerifier(checksums: segment.offsetChecksums, expectedOffset: start.expectedOffset)
         while walker.expectedOffset < reading.endOffset {
             let expected = walker.expectedOffset
             guard let header = try walker.next() else {

@@ -9,6 +9,9 @@ extension Segment {
     /// that for hundreds of partitions.
     private static var inlineBytes: Int64 { Threshold.verifiedBlock.isSmall ? 512 : 64 << 10 }
 
+    /// An offset checksum needs all batches of its block, also those that were written lately.
+    private var verificationEnd: Int64 { offsetChecksums.isEmpty ? verified.end : writtenSize }
+
     /// Compares the checksums of all batches in the range that were not compared yet, and their leader epochs, which
     /// the checksums do not cover. Throws `damaged` at the first bad batch.
     mutating func verify(
@@ -16,7 +19,9 @@ extension Segment {
     ) throws(ReadFailure) {
         let blocks = verified.missing(in: positions)
         guard let first = blocks.first else { return }
-        if mode == .cached, verified.end - first * VerifiedBlocks.blockSize > Segment.inlineBytes { throw .needsDisk }
+        if mode == .cached, verificationEnd - first * VerifiedBlocks.blockSize > Segment.inlineBytes {
+            throw .needsDisk
+        }
         if version == .compacted { try checkSize(location) }
         for block in blocks {
             try verify(block, epochs, location, mode)
@@ -41,12 +46,12 @@ extension Segment {
         _ block: Int64, _ epochs: LeaderEpochCache, _ location: LogLocation, _ mode: ReadMode
     ) throws(ReadFailure) {
         let first = block * VerifiedBlocks.blockSize
-        let end = min(first + VerifiedBlocks.blockSize, verified.end)
+        let end = min(first + VerifiedBlocks.blockSize, verificationEnd)
         let start = try start(location, mode) { entry, _ in Int64(entry.position) <= first }
         var walker = BatchWalker(
             try openLog(location), mode, from: start.position, to: writtenSize, expectedOffset: start.expectedOffset,
             offsetLimit: offsetLimit, skipping: damage, window: BatchWalker.contentWindow)
-        var offsets = OffsetVerifier(of: self, expectedOffset: start.expectedOffset)
+        var offsets = OffsetVerifier(checksums: offsetChecksums, expectedOffset: start.expectedOffset)
         while walker.position < end, let header = try walker.next() {
             if walker.batchPosition >= end { return }
             if walker.batchPosition >= first,
@@ -132,7 +137,7 @@ extension Segment {
         return second.nextOffset < end
     }
 
-    private static func header(
+    static func header(
         in file: any File, at position: Int64, to end: Int64
     ) throws(ReadFailure) -> RecordBatchHeader? {
         guard end - position >= Int64(RecordBatchHeader.size) else { return nil }

@@ -52,8 +52,8 @@ struct Segment: Sendable {
 
     var version = Version.original
     var verified = VerifiedBlocks()
-    /// One for each block, if this replica's compaction has left gaps in the segment.
-    var offsetChecksums: [OffsetChecksum] = []
+    /// Those of the written batches.
+    var offsetChecksums: OffsetChecksums
     var damage: [DamagedRange] = []
 
     /// Whether nothing is appended any more: another segment follows, and that roll cannot be reverted. While the first
@@ -80,6 +80,7 @@ struct Segment: Sendable {
         self.baseOffset = baseOffset
         nextOffset = baseOffset
         verifiedTimestampsEnd = baseOffset
+        offsetChecksums = OffsetChecksums(nextOffset: baseOffset)
         self.createdAt = createdAt
         lastModified = createdAt.timestamp
     }

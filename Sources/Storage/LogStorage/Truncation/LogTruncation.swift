@@ -10,7 +10,7 @@ import MartletFiles
 /// A crash leaves the log as it was, as it was up to some later batch than the cut, or as it is to be.
 public struct LogTruncation: Sendable {
     enum Change: Sendable {
-        case cut(LogCut)
+        case cut(LogCut, offsetChecksums: OffsetChecksumFile?)
         case restart(LogRestart)
         case repair(RepairedFiles)
     }
@@ -42,9 +42,9 @@ public struct LogTruncation: Sendable {
     /// - Throws: if a file cannot be changed or synced, or the log cannot be recovered afterwards.
     public func perform() throws(FileError) -> RecoveredLog {
         switch change {
-        case .cut(let cut):
+        case .cut(let cut, let offsetChecksums):
             do {
-                try perform(cut)
+                try perform(cut, offsetChecksums: offsetChecksums)
             } catch .file(let error) {
                 throw error
             } catch {
@@ -63,7 +63,7 @@ public struct LogTruncation: Sendable {
     }
 
     /// Removes the later segments, the newest first, so that a crash leaves no hole, and then the end of the last one.
-    private func perform(_ cut: LogCut) throws(ReadFailure) {
+    private func perform(_ cut: LogCut, offsetChecksums: OffsetChecksumFile?) throws(ReadFailure) {
         var recoverer = LogRecoverer(
             location: location, configuration: configuration, now: now, wasCleanShutdown: false, defersSync: false)
         let inventory = try recoverer.recoverReplacements()
@@ -73,6 +73,11 @@ public struct LogTruncation: Sendable {
             try recoverer.disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         }
         let file = try location.open(cut.segment, .log, .readWriteCreate)
+        if var kept = offsetChecksums {
+            kept.entries = kept.entries.filter { $0.key <= cut.segment }
+            kept.entries[cut.segment] = kept.entries[cut.segment]?.truncated(at: cut, in: file)
+            try recoverer.disk { () throws(FileError) in try kept.storeOrRemove(in: location) }
+        }
         if keepsCutRecords {
             let size = try recoverer.disk(file.size)
             _ = try recoverer.keepCut(file, cut.position..<max(size, cut.position), cut.end)

@@ -154,6 +154,8 @@ final class Compactor {
         resources.environment.compaction.slots.giveBack(directory.rawValue)
         if let hosted = topics.hosted(compaction.key.topicID, compaction.key.partition) {
             hosted.log.endCompaction(try? outcome.get())
+            // The sync stores the offset checksums of the new segments.
+            resources.disk.requestSync(hosted)
             resources.outcomes.markMoved(hosted)
             report(hosted, outcome, compaction.duration)
             updateStatistics(with: outcome, directory: directory, duration: compaction.duration)

@@ -1,3 +1,4 @@
+import MartletFiles
 import MartletLogModels
 import MartletLogStorage
 import MartletSimulatedDisk
@@ -32,6 +33,14 @@ import Testing
         #expect(damaged.log.corruptOffsets == [0..<9])
         try damaged.repair(from: intact)
         #expect(try damaged.records() == intact.records())
+    }
+
+    @Test func theSyncAfterACompactionStoresTheChecksums() throws {
+        try damaged.log.syncDue(now: damaged.now)
+        try damaged.fileSystem.open(damaged.path(firstLog), .readWrite).writeAll([UInt8(4)], at: 7)
+        try damaged.reopen(cleanly: false, recoveryPoint: damaged.log.logEndOffset)
+        _ = damaged.read(from: 5)
+        #expect(damaged.log.corruptOffsets == [0..<9])
     }
 
     @Test func theScrubberFindsIt() throws {

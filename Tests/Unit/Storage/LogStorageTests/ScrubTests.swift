@@ -11,7 +11,7 @@ import Testing
 extension LogHarness {
     /// Scrubs the whole log, in slices that end inside batches.
     @discardableResult
-    fileprivate func scrub(sliceOffsets: Int64 = 7) throws(ScrubFailure) -> LogDigest {
+    func scrub(sliceOffsets: Int64 = 7) throws(ScrubFailure) -> LogDigest {
         var digest = LogDigest(of: log.storedOffsets)
         var offset = digest.offsets.lowerBound
         while offset < digest.offsets.upperBound {
