@@ -23,7 +23,7 @@ SETTINGS = registries.SETTINGS | {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "super.users": "User:ANONYMOUS",
 }
-RAISE_FORMAT_LEVEL = ("cluster", "set-features", "martlet.format.version=6")
+RAISE_FORMAT_LEVEL = ("cluster", "set-features", "martlet.format.version=7")
 UNREADABLE = "cannot be read"
 
 

@@ -26,6 +26,7 @@
 /// | | The headers by which a dead letter names the original of its copy, and the last reset of its group. |
 /// | 5 | The restore of one topic: `TopicRestore`, its pin in the bucket, and the request RestorePositions. |
 /// | 6 | Where the partitions of deleted topics have ended (`DeletedPartition`). |
+/// | 7 | How long a mirror's source keeps tombstones, and the `TombstoneGuarantee` of a mirrored partition. |
 ///
 /// A new cluster begins at the newest level. An operator raises the level of an older one, and nobody lowers it.
 /// To change a format, add a level, a property that says from which level on it is written, and a row in docs/operate/UPGRADES.md.
@@ -37,8 +38,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     case four = 4
     case five = 5
     case six = 6
+    case seven = 7
 
-    public static let newest = FormatLevel.six
+    public static let newest = FormatLevel.seven
 
     /// The name and the levels of the feature, for registrations, ApiVersions and UpdateFeatures.
     public static let feature = SupportedFeature(name: "martlet.format.version", minimum: 0, maximum: newest.rawValue)
@@ -102,6 +104,9 @@ public enum FormatLevel: Int16, Comparable, Sendable {
 
     /// Whether every broker knows `TopicRestore` and `DeletedPartition`, and keeps the objects that a topic's pin refers to.
     public var hasTopicRestores: Bool { self >= .six }
+
+    /// Whether mirrors store how long their sources keep tombstones, and a `TombstoneGuarantee` for each compacted partition.
+    public var hasTombstoneGuarantees: Bool { self >= .seven }
 
     public static func < (left: FormatLevel, right: FormatLevel) -> Bool { left.rawValue < right.rawValue }
 }

@@ -12,6 +12,9 @@ public enum MirrorRecord: Sendable, Equatable {
     case ruleOrigins(MirroredRule, String?)
     /// The same for the schemas that a mirror fetches as they are.
     case schemaOrigins(mirror: String, String)
+    /// How long the source of a mirrored topic keeps tombstones; `max` if it does not compact the topic.
+    case tombstoneRetention(UUID, milliseconds: Int64)
+    case tombstoneGuarantee(UUID, partition: Int32, TombstoneGuarantee)
 
     /// What a person has changed, without secrets; nil for what brokers note by themselves.
     public func summary(over base: ClusterImage) -> String? {
@@ -25,7 +28,7 @@ public enum MirrorRecord: Sendable, Equatable {
         case .topic(let id, let topic):
             return topic.isPromoted
                 ? "promote topic \(base.topics[id]?.name ?? "\(id)") of mirror \(topic.mirror)" : nil
-        case .notes, .rule, .ruleOrigins, .schemaOrigins: return nil
+        case .notes, .rule, .ruleOrigins, .schemaOrigins, .tombstoneRetention, .tombstoneGuarantee: return nil
         }
     }
 }
@@ -33,7 +36,7 @@ public enum MirrorRecord: Sendable, Equatable {
 extension MirrorRecord {
     /// The first byte of the stored record.
     private enum Kind: UInt8 {
-        case settings, removal, topic, notes, rule, ruleOrigins, schemaOrigins
+        case settings, removal, topic, notes, rule, ruleOrigins, schemaOrigins, tombstoneRetention, tombstoneGuarantee
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -74,6 +77,17 @@ extension MirrorRecord {
             writer.write(Kind.schemaOrigins.rawValue)
             writer.writeField(mirror)
             writer.writeField(origins)
+        case .tombstoneRetention(let id, let milliseconds):
+            writer.write(Kind.tombstoneRetention.rawValue)
+            writer.write(id)
+            writer.write(milliseconds)
+        case .tombstoneGuarantee(let id, let partition, let guarantee):
+            writer.write(Kind.tombstoneGuarantee.rawValue)
+            writer.write(id)
+            writer.write(partition)
+            writer.write(guarantee.offset)
+            writer.write(guarantee.timestamp)
+            writer.write(guarantee.retentionMs)
         }
     }
 
@@ -96,6 +110,13 @@ extension MirrorRecord {
         case .rule: self = try .rule(mirror: cursor.field(), MirroredRule(from: &cursor), isHeld: cursor.bool())
         case .ruleOrigins: self = try .ruleOrigins(MirroredRule(from: &cursor), cursor.optionalField())
         case .schemaOrigins: self = try .schemaOrigins(mirror: cursor.field(), cursor.field())
+        case .tombstoneRetention: self = try .tombstoneRetention(cursor.uuid(), milliseconds: cursor.int64())
+        case .tombstoneGuarantee:
+            let id = try cursor.uuid()
+            let partition = try cursor.int32()
+            let guarantee = try TombstoneGuarantee(
+                offset: cursor.int64(), timestamp: cursor.int64(), retentionMs: cursor.int64())
+            self = .tombstoneGuarantee(id, partition: partition, guarantee)
         case nil: throw .unsupportedVersion
         }
     }

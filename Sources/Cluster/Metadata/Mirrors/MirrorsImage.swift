@@ -81,6 +81,9 @@ public struct MirrorsImage: Sendable, Equatable {
     /// By the topics' ids in this cluster.
     public private(set) var topics: PersistentMap<UUID, MirroredTopic> = [:]
     private var notes: PersistentMap<UUID, [Int32: MirroredPartitionState]> = [:]
+    private var tombstoneRetentions: PersistentMap<UUID, Int64> = [:]
+    /// They are apart from `notes`, so that a renewal cannot overwrite a halt that is stored at the same time.
+    private var tombstoneGuarantees: PersistentMap<UUID, PersistentMap<Int32, TombstoneGuarantee>> = [:]
     private var rules: [String: Set<MirroredRule>] = [:]
     private var ruleOrigins: PersistentMap<MirroredRule, String> = [:]
     /// By mirror: the ids of the clusters that its schemas have come through, with commas between them.
@@ -91,6 +94,13 @@ public struct MirrorsImage: Sendable, Equatable {
 
     public func notes(of topic: UUID, _ partition: Int32) -> MirroredPartitionState {
         notes[topic]?[partition] ?? MirroredPartitionState()
+    }
+
+    /// How long the source keeps a topic's tombstones; `max` if it does not compact the topic, and below format level 7.
+    public func tombstoneRetentionMs(of topic: UUID) -> Int64 { tombstoneRetentions[topic] ?? .max }
+
+    public func tombstoneGuarantee(of topic: UUID, partition: Int32) -> TombstoneGuarantee? {
+        tombstoneGuarantees[topic]?[partition]
     }
 
     public func rules(of mirror: String) -> Set<MirroredRule> { rules[mirror] ?? [] }
@@ -126,6 +136,13 @@ public struct MirrorsImage: Sendable, Equatable {
             if rules[mirror]?.isEmpty == true { rules[mirror] = nil }
         case .ruleOrigins(let rule, let origins): ruleOrigins[rule] = origins
         case .schemaOrigins(let mirror, let origins): if settings[mirror] != nil { schemaOrigins[mirror] = origins }
+        case .tombstoneRetention(let id, let milliseconds):
+            if topics[id] != nil { tombstoneRetentions[id] = milliseconds }
+        case .tombstoneGuarantee(let id, let partition, let guarantee):
+            guard topics[id] != nil else { return }
+            var guarantees = tombstoneGuarantees[id] ?? [:]
+            guarantees[partition] = guarantee
+            tombstoneGuarantees[id] = guarantees
         }
     }
 
@@ -137,7 +154,7 @@ public struct MirrorsImage: Sendable, Equatable {
         return switch record {
         case .settings(let mirror, let values): drops(mirror, keeping: values)
         case .removal(let mirror): drops(mirror, keeping: [:])
-        case .topic, .notes, .rule, .ruleOrigins, .schemaOrigins: false
+        case .topic, .notes, .rule, .ruleOrigins, .schemaOrigins, .tombstoneRetention, .tombstoneGuarantee: false
         }
     }
 
@@ -150,6 +167,8 @@ public struct MirrorsImage: Sendable, Equatable {
         guard topics[id] != nil else { return false }
         topics[id] = nil
         notes[id] = nil
+        tombstoneRetentions[id] = nil
+        tombstoneGuarantees[id] = nil
         return true
     }
 
@@ -168,6 +187,11 @@ public struct MirrorsImage: Sendable, Equatable {
         for (id, topic) in topics.sorted(by: { ($0.key.high, $0.key.low) < ($1.key.high, $1.key.low) }) {
             records.append(.topic(id, topic))
             records += (notes[id] ?? [:]).sorted { $0.key < $1.key }.map { .notes(id, partition: $0.key, $0.value) }
+            if let retention = tombstoneRetentions[id] {
+                records.append(.tombstoneRetention(id, milliseconds: retention))
+            }
+            let guarantees = (tombstoneGuarantees[id] ?? [:]).sorted { $0.key < $1.key }
+            records += guarantees.map { .tombstoneGuarantee(id, partition: $0.key, $0.value) }
         }
         return records
     }

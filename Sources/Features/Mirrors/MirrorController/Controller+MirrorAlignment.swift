@@ -146,6 +146,15 @@ private struct TopicAlignment {
                 .mirror(
                     .topic(row.topicId, MirroredTopic(mirror: mirror, sourceName: source.name, sourceID: source.id)))
             ])
+        updateTombstoneRetention(of: row.topicId, from: source)
+    }
+
+    /// The mirrored topic's own settings cannot tell this, because the mirror may override them.
+    private mutating func updateTombstoneRetention(of topicID: UUID, from source: SourceTopic) {
+        let retention = source.tombstoneRetentionMs
+        guard image.formatLevel.hasTombstoneGuarantees, image.mirrors.tombstoneRetentionMs(of: topicID) != retention
+        else { return }
+        add([.mirror(.tombstoneRetention(topicID, milliseconds: retention))])
     }
 
     /// The source's settings that mean something here, the mirror's own, and the mirrored topic's origins.
@@ -191,6 +200,7 @@ private struct TopicAlignment {
         _ topic: TopicImage, _ source: SourceTopic, using generator: inout some RandomNumberGenerator
     ) throws(ControllerError) {
         updateSettings(of: topic, source)
+        updateTombstoneRetention(of: topic.id, from: source)
         guard source.partitionCount > topic.partitions.count else { return }
         let request = CreatePartitionsRequest.CreatePartitionsTopic(count: source.partitionCount, assignments: nil)
         do throws(ControllerError) {

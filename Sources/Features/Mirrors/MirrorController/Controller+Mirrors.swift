@@ -149,19 +149,26 @@ extension Controller {
                 && image.mirrors.notes(of: finding.topicID, finding.partition).end == nil
         }
         return ControllerResult(
-            records: current.map { .mirror(.notes($0.topicID, partition: $0.partition, $0.notes)) }, reply: ())
+            records: current.map { .mirror($0.record) }, reply: ())
     }
 }
 
-/// New notes of a mirrored partition, by its leader.
+/// New notes or a new guarantee of a mirrored partition, by its leader.
 public struct MirroredPartitionUpdate: Sendable {
     let topicID: UUID
     let partition: Int32
     let leaderEpoch: LeaderEpoch
-    let notes: MirroredPartitionState
+    let record: MirrorRecord
 
     public init(_ notes: MirroredPartitionState, topicID: UUID, partition: Int32, leaderEpoch: LeaderEpoch) {
-        self.notes = notes
+        record = .notes(topicID, partition: partition, notes)
+        self.topicID = topicID
+        self.partition = partition
+        self.leaderEpoch = leaderEpoch
+    }
+
+    public init(_ guarantee: TombstoneGuarantee, topicID: UUID, partition: Int32, leaderEpoch: LeaderEpoch) {
+        record = .tombstoneGuarantee(topicID, partition: partition, guarantee)
         self.topicID = topicID
         self.partition = partition
         self.leaderEpoch = leaderEpoch

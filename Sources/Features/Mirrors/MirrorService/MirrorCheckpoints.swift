@@ -16,11 +16,15 @@ final class MirrorCheckpoints {
     private static let maximumGaps = 16
     /// So many failures in a row, with their backoffs, outlast an election at the source.
     private static let failuresBeforeWarning = 6
+    /// The guarantees that become due within this time share one write to the metadata.
+    private static let renewalInterval = Interval.seconds(10)
 
     private let loop: EventLoop
     private let controllerChannel: ControllerChannel
     private var log = LimitedLogger(Logger(label: "mirror"), limit: 20)
     private var pending: [(partition: MirroredPartition, update: MirroredPartitionUpdate)] = []
+    private var isStoringGuarantees = false
+    private var nextRenewal = MonotonicTime(nanoseconds: 0)
 
     init(loop: EventLoop, controllerChannel: ControllerChannel) {
         self.loop = loop
@@ -68,6 +72,30 @@ final class MirrorCheckpoints {
             "the mirroring of a partition ends", at: loop.now,
             metadata: partition.logFields(["offset": .init(end.offset), "aborted": .init(end.openTransactions.count)]))
         change(partition) { $0.end = end }
+    }
+
+    /// Stores the tombstone guarantees that are due. One that is not stored stays due.
+    ///
+    /// A renewal does not hold up its partition, so mirroring goes on while the metadata cannot be written.
+    func storeGuarantees(of partitions: [MirroredPartition]) {
+        let isAwaited = partitions.contains(where: \.tombstones.needsFirstGuarantee)
+        guard !isStoringGuarantees, isAwaited || loop.now >= nextRenewal else { return }
+        let updates = partitions.compactMap { partition -> MirroredPartitionUpdate? in
+            let hosted = partition.hosted
+            let due = partition.tombstones.guaranteeToStore(
+                highWatermark: hosted.replica.highWatermark, now: loop.wallTime)
+            guard let due else { return nil }
+            return MirroredPartitionUpdate(
+                due, topicID: hosted.topicID, partition: hosted.id.partition, leaderEpoch: hosted.replica.leaderEpoch)
+        }
+        guard !updates.isEmpty else { return }
+        nextRenewal = loop.now + Self.renewalInterval
+        isStoringGuarantees = true
+        controllerChannel.decide { controller, _ in
+            controller.note(updates)
+        } completion: { [self] _, _ in
+            isStoringGuarantees = false
+        }
     }
 
     /// Queues a change of a partition's checkpoint. It takes effect when it comes back with the metadata.

@@ -278,6 +278,7 @@ final class MirrorFetcher {
         }
         for fetch in fetches { fetch.partition.hasRequestInFlight = true }
         busyBrokers.insert(broker)
+        let sentAt = loop.wallTime
         client.fetch(requested, from: broker, parameters, partitionMaximumBytes: Self.partitionBytes) { [self] result in
             guard !isClosed else { return }
             busyBrokers.remove(broker)
@@ -291,7 +292,7 @@ final class MirrorFetcher {
                 // 3. Appending offset 20 would leave a gap that looks like the source's compaction.
                 guard partition.isMirroring, partition.hosted.log.logEndOffset == end else { continue }
                 switch result.map({ $0[partition.source] }) {
-                case .success(let fetched?): handle(fetched, of: partition)
+                case .success(let fetched?): handle(fetched, of: partition, sentAt: sentAt)
                 case .success(nil):
                     checkpoints.retryLater(partition, reason: "the source's response leaves the partition out")
                 case .failure(let error): checkpoints.retryLater(partition, reason: "\(error)")
@@ -329,7 +330,7 @@ final class MirrorFetcher {
         partitions = front + middle + back
     }
 
-    private func handle(_ fetched: FetchResponseView.Partition, of partition: MirroredPartition) {
+    private func handle(_ fetched: FetchResponseView.Partition, of partition: MirroredPartition, sentAt: WallTime) {
         let header = fetched.header
         guard header.errorCode == .none else {
             client.findLeader(of: partition.source, after: header)
@@ -351,12 +352,15 @@ final class MirrorFetcher {
             return
         }
         partition.progress.sourceResponded(end: header.highWatermark, now: loop.now)
+        let log = position(of: partition)
         let verdict = partition.mirroring.judge(
-            header, UnsafeRawBufferPointer(records), at: position(of: partition), scratch: environment.scratch)
-        let isEmpty = partition.hosted.log.logStartOffset == partition.hosted.log.logEndOffset
+            header, UnsafeRawBufferPointer(records), at: log, scratch: environment.scratch)
+        if partition.mirroring.isFollowing {
+            partition.tombstones.sourceResponded(end: header.highWatermark, at: log, sentAt: sentAt)
+        }
         // A source that is not known to have the same records yet must not make this cluster delete its own.
         let followsDeletions = settings.followsDeletions && partition.mirroring.isFollowing
-        if isEmpty || followsDeletions { partition.targetStartOffset = header.logStartOffset }
+        if log.isEmpty || followsDeletions { partition.targetStartOffset = header.logStartOffset }
         if verdict == .proceed { partition.clearFailures() }
         apply(verdict, to: partition, records: records)
     }

@@ -1,5 +1,6 @@
 import MartletBrokerCore
 import MartletBytes
+import MartletCollections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLogStorage
@@ -14,11 +15,12 @@ import MartletRuntime
 final class MirroredPartition {
     let hosted: HostedPartition
     /// The topic's entry in the newest metadata.
-    var topic: MirroredTopic
+    private(set) var topic: MirroredTopic
     /// What the newest metadata has on this partition: a halt, gaps, and where the mirrored records end.
-    var checkpoint: MirroredPartitionState
+    private(set) var checkpoint = MirroredPartitionState()
     var mirroring = PartitionMirror()
     var progress = MirrorProgress()
+    var tombstones = TombstoneTracker()
     /// The leader epoch at the source in which `mirroring` has checked the source's log.
     var sourceEpoch: Int32 = -1
     /// Records before this offset are deleted as soon as they are verified.
@@ -40,11 +42,19 @@ final class MirroredPartition {
     private var backoff = Backoff(initial: .milliseconds(20), maximum: .seconds(1))
     private(set) var retryAt = MonotonicTime(nanoseconds: 0)
 
-    init(_ hosted: HostedPartition, topic: MirroredTopic, checkpoint: MirroredPartitionState) {
+    init(_ hosted: HostedPartition, topic: MirroredTopic, mirrors: MirrorsImage) {
         self.hosted = hosted
         self.topic = topic
-        self.checkpoint = checkpoint
         unverifiedBytes = min(hosted.log.size, MirrorVerifier.window)
+        update(from: mirrors)
+    }
+
+    /// Takes over what the newest metadata has on this partition.
+    func update(from mirrors: MirrorsImage) {
+        topic = mirrors.topics[hosted.topicID] ?? topic
+        checkpoint = mirrors.notes(of: hosted.topicID, hosted.id.partition)
+        tombstones.retentionMs = mirrors.tombstoneRetentionMs(of: hosted.topicID)
+        tombstones.stored = mirrors.tombstoneGuarantee(of: hosted.topicID, partition: hosted.id.partition)
     }
 
     var source: TopicPartition { TopicPartition(topic: topic.sourceName, partition: hosted.id.partition) }
@@ -52,7 +62,7 @@ final class MirroredPartition {
     /// Whether records are still to be fetched.
     var isMirroring: Bool { !hasEnded && !topic.isPromoted && checkpoint.halt == nil }
 
-    var isReadyForRequest: Bool { isMirroring && !hasRequestInFlight && !isChanging }
+    var isReadyForRequest: Bool { isMirroring && !hasRequestInFlight && !isChanging && !tombstones.needsFirstGuarantee }
 
     /// Describes the local log for `mirroring`.
     ///
@@ -64,7 +74,9 @@ final class MirroredPartition {
                 producerID: $0.id, firstOffset: $0.transactionStart ?? -1, lastTimestamp: $0.lastTimestamp,
                 deleteRetentionMs: hasSourceRetention ? log.configuration.deleteRetentionMs : 0, now: now)
         }
-        return .init(start: log.logStartOffset, end: log.logEndOffset, open: open)
+        return .init(
+            start: log.logStartOffset, end: log.logEndOffset, open: open,
+            firstGuaranteedOffset: tombstones.firstGuaranteedOffset(now: now))
     }
 
     var openTransactions: [MirrorEnd.Transaction] {

@@ -89,8 +89,7 @@ package final class MirroringService: ShardService {
         resigned(hosted)
         let mirrors = view.image.mirrors
         guard hosted.isReadOnly, let topic = mirrors.topics[hosted.topicID] else { return }
-        let checkpoint = mirrors.notes(of: hosted.topicID, hosted.id.partition)
-        partitions[hosted.key] = MirroredPartition(hosted, topic: topic, checkpoint: checkpoint)
+        partitions[hosted.key] = MirroredPartition(hosted, topic: topic, mirrors: mirrors)
         regroupSoon()
     }
 
@@ -106,10 +105,7 @@ package final class MirroringService: ShardService {
         let needsSupervisor = supervisor != nil || !mirrors.settings.isEmpty
         if peers.index == 0, !hasEnded, needsSupervisor { startedSupervisor().update() }
         guard delta.mirrorsChanged else { return }
-        for (key, partition) in partitions {
-            partition.topic = mirrors.topics[key.topicID] ?? partition.topic
-            partition.checkpoint = mirrors.notes(of: key.topicID, key.partition)
-        }
+        for partition in partitions.values { partition.update(from: mirrors) }
         regroup()
     }
 
@@ -226,6 +222,7 @@ package final class MirroringService: ShardService {
             let newStart = min(partition.targetStartOffset, partition.progress.verified ?? 0)
             partition.hosted.mirrorAppender.deleteRecords(before: newStart)
         }
+        environment.checkpoints.storeGuarantees(of: partitions.values.filter(\.isMirroring))
         for fetcher in fetchers.values { fetcher.scheduleStep() }
     }
 

@@ -324,6 +324,26 @@ struct MirrorTests {
         #expect(own == builtIn)
     }
 
+    @Test func theSourcesTombstoneRetentionIsStoredFromFormatLevelSevenOn() throws {
+        var cluster = try TestCluster(mirror: ["topic.delete.retention.ms": "9", "topic.cleanup.policy": "delete"])
+        let compacted = source("t", settings: ["cleanup.policy": "delete,compact", "delete.retention.ms": "5"])
+        try cluster.take([.formatLevel(.six)])
+        try cluster.align([compacted])
+        let topic = try #require(cluster.image.topics["t"])
+        #expect(cluster.image.mirrors.tombstoneRetentionMs(of: topic.id) == .max)
+        try cluster.take([.formatLevel(.seven)])
+        try cluster.align([compacted])
+        #expect(cluster.image.mirrors.tombstoneRetentionMs(of: topic.id) == 5)
+
+        let guarantee = TombstoneGuarantee(offset: 1, timestamp: 2, retentionMs: 5)
+        let update = MirroredPartitionUpdate(
+            guarantee, topicID: topic.id, partition: 0, leaderEpoch: topic.partitions[0].leaderEpoch)
+        try cluster.take(cluster.controller.note([update]).records)
+        try cluster.align([source("t", settings: ["cleanup.policy": "delete", "delete.retention.ms": "5"])])
+        #expect(cluster.image.mirrors.tombstoneRetentionMs(of: topic.id) == .max)
+        #expect(cluster.image.mirrors.tombstoneGuarantee(of: topic.id, partition: 0) == guarantee)
+    }
+
     @Test func aReplacedLeaderNotesNothingAndAnEndIsFinal() throws {
         var cluster = try TestCluster(mirror: [:])
         try cluster.align([source("t")])

@@ -84,6 +84,10 @@ import Testing
         .mirror(.ruleOrigins(copiedRule, "a,b")), .mirror(.ruleOrigins(copiedRule, "")),
         .mirror(.ruleOrigins(copiedRule, nil)),
         .mirror(.schemaOrigins(mirror: "m", "a,b")),
+        .mirror(.tombstoneRetention(UUID(high: 5, low: 6), milliseconds: 7)),
+        .mirror(
+            .tombstoneGuarantee(
+                UUID(high: 5, low: 6), partition: 1, TombstoneGuarantee(offset: 2, timestamp: 3, retentionMs: 4))),
         .clientQuota(
             ClientQuotaRecord(
                 entity: ClientQuotaEntity([.init(kind: .clientId, name: nil), .init(kind: .user, name: "ü")]),

@@ -60,6 +60,14 @@ public struct SourceTopic: Sendable {
         self.replicationFactor = replicationFactor
     }
 
+    /// How long the source keeps tombstones; `max` if it does not compact the topic, and 0 if it does not say how long.
+    public var tombstoneRetentionMs: Int64 {
+        let policies = settings[TopicKey.cleanupPolicy.name]?.split { !$0.isLetter } ?? []
+        guard policies.contains("compact") else { return .max }
+        guard let retention = settings[TopicKey.deleteRetentionMs.name].flatMap({ Int64($0) }) else { return 0 }
+        return retention < 0 ? .max : retention
+    }
+
     /// The overrides that a mirrored topic needs in order to behave like this one.
     ///
     /// They include `TopicKey.retentionKeys` even where the target has the same default. That is the default of only one

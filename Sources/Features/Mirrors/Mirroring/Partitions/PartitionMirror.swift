@@ -18,6 +18,9 @@ import MartletRecords
 /// marker the producer's next one would decide the transaction in the local log. So before a gap is mirrored, *probing*
 /// fetches the first batch of each old transaction that is open there. If the source has that batch after it has shown
 /// the gap, the marker was not in the gap.
+///
+/// A gap may also hide a tombstone, and no request can find that out. So the partition halts at a gap that
+/// `TombstoneTracker` has no guarantee for.
 public struct PartitionMirror {
     /// The next input that the mirror needs.
     public enum Need: Equatable {
@@ -67,11 +70,16 @@ public struct PartitionMirror {
         let end: Int64
         /// The oldest first.
         let open: [OpenTransaction]
+        /// From here on the source still has each tombstone that the log needs.
+        let firstGuaranteedOffset: Int64
 
-        public init(start: Int64, end: Int64, open: [OpenTransaction] = []) {
+        public var isEmpty: Bool { start == end }
+
+        public init(start: Int64, end: Int64, open: [OpenTransaction] = [], firstGuaranteedOffset: Int64 = 0) {
             self.start = start
             self.end = end
             self.open = open
+            self.firstGuaranteedOffset = firstGuaranteedOffset
         }
     }
 
@@ -148,12 +156,32 @@ public struct PartitionMirror {
     public mutating func judge(
         _ response: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position, scratch: CodecScratch
     ) -> Verdict {
-        let verdict = judgeFirstBatch(response, records, at: log, scratch: scratch)
-        return verdict == .append ? judgeGaps(response, records, at: log) : verdict
+        var verdict = judgeFirstBatch(response, records, at: log, scratch: scratch)
+        if verdict == .append { verdict = judgeMarkers(response, records, at: log) }
+        if verdict == .append { verdict = judgeTombstones(records, at: log) }
+        return verdict
+    }
+
+    /// Looks for the places in a response where a tombstone may have been: between batches, and inside of them.
+    private func judgeTombstones(_ records: UnsafeRawBufferPointer, at log: Position) -> Verdict {
+        guard !log.isEmpty else { return .append }
+        var batches = RecordBatches(records)
+        var next = log.end
+        while next < log.firstGuaranteedOffset, let batch = try? batches.next() {
+            let header = batch.header
+            guard header.lastOffset >= next else { continue }
+            let lacksRecords = header.hasGaps && !header.attributes.isControl
+            if header.baseOffset > next || lacksRecords {
+                guard batch.isChecksumValid else { return .retry("the source sends a damaged batch at offset \(next)") }
+                return PartitionMirror.lostTombstone(from: next)
+            }
+            next = header.nextOffset
+        }
+        return .append
     }
 
     /// Looks for the places in a response where the marker of an open transaction may have been.
-    private mutating func judgeGaps(
+    private mutating func judgeMarkers(
         _ response: FetchResponsePartition, _ records: UnsafeRawBufferPointer, at log: Position
     ) -> Verdict {
         var batches = RecordBatches(records)
@@ -246,6 +274,12 @@ public struct PartitionMirror {
 
     private static func lostEnd(ofTransactionAt offset: Int64) -> Verdict {
         .halt("the source may have removed the end of the transaction at offset \(offset) before it was mirrored")
+    }
+
+    private static func lostTombstone(from offset: Int64) -> Verdict {
+        .halt(
+            "the source may have removed a tombstone at offset \(offset) or later before it was mirrored: "
+                + "its delete.retention.ms must be longer than an outage, a lag or a whole copy of the topic")
     }
 
     private static func diverged(before end: Int64) -> Verdict {

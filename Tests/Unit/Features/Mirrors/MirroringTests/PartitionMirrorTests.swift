@@ -195,6 +195,26 @@ struct PartitionMirrorTests {
         #expect(target.respond([], of: 11..<11).isHalt)
     }
 
+    @Test func aGapHaltsOnlyWhereItMayHideATombstone() throws {
+        var target = try Target.following(open: [])
+        target.log = .init(start: 0, end: 10, firstGuaranteedOffset: 12)
+        let later = batch(at: 15, ["later"])
+        #expect(target.respond(batch(at: 10, ["a", "b"]) + later, of: 0..<20) == .append)
+        #expect(target.respond(marker(at: 10, of: 7, isEmptied: true), of: 0..<20) == .append)
+        #expect(target.respond(batch(at: 10, ["a"]) + later, of: 0..<20).isHalt)
+        #expect(target.respond(later, of: 0..<20).isHalt)
+        target.log = .init(start: 10, end: 10, firstGuaranteedOffset: .max)
+        #expect(target.respond(later, of: 0..<20) == .append, "an empty log has no value to delete")
+    }
+
+    @Test func anEmptiedBatchAtTheEndOfTheSourceIsAGap() throws {
+        var target = try Target.following(open: [])
+        target.log = .init(start: 0, end: 10, firstGuaranteedOffset: .max)
+        var emptied = [UInt8](repeating: 0, count: RecordBatchHeader.size)
+        emptied.withUnsafeMutableBytes { RecordBatchHeader(emptyAt: 10, leaderEpoch: 0).store(in: $0) }
+        #expect(target.respond(emptied, of: 0..<11).isHalt)
+    }
+
     @Test func impossibleOffsetsAreNotFollowed() {
         var target = Target(0..<0)
         target.bounds(Int64.max..<Int64.max)

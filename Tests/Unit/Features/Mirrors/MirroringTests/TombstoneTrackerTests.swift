@@ -1,0 +1,88 @@
+import MartletClocks
+import MartletMetadata
+import MartletMirroring
+import Testing
+
+private let minuteMs: Int64 = 60_000
+
+private func time(minute: Int64) -> WallTime { WallTime(timestamp: minute * minuteMs) }
+
+/// The tracker of a copy that has begun at minute 0.
+private func begunTracker(retentionMinutes: Int64 = 100) -> TombstoneTracker {
+    var tracker = TombstoneTracker()
+    tracker.retentionMs = retentionMinutes * minuteMs
+    tracker.stored = tracker.guaranteeToStore(highWatermark: 0, now: time(minute: 0))
+    return tracker
+}
+
+struct TombstoneTrackerTests {
+    @Test func onlyACompactedTopicNeedsAGuarantee() {
+        var tracker = TombstoneTracker()
+        #expect(tracker.guaranteeToStore(highWatermark: 0, now: time(minute: 0)) == nil)
+        #expect(tracker.firstGuaranteedOffset(now: .distantFuture) == 0)
+        tracker.retentionMs = 5
+        #expect(tracker.needsFirstGuarantee)
+    }
+
+    @Test func aFirstCopyCountsFromItsFirstRecord() {
+        var tracker = begunTracker()
+        tracker.sourceResponded(end: 900, at: .init(start: 0, end: 0), sentAt: time(minute: 500))
+        tracker.sourceResponded(end: 900, at: .init(start: 0, end: 10), sentAt: time(minute: 580))
+        #expect(tracker.firstGuaranteedOffset(now: time(minute: 589)) == 0)
+        #expect(tracker.firstGuaranteedOffset(now: time(minute: 590)) == 900)
+    }
+
+    /// The source gets one record in each minute.
+    @Test(arguments: [Int64(0), 80, 95]) func aSteadyLagIsCoveredWithinTheRetention(lag: Int64) {
+        var tracker = begunTracker()
+        for minute in Int64(100)..<500 {
+            let now = time(minute: minute)
+            let end = minute - lag
+            let isCovered = tracker.firstGuaranteedOffset(now: now) <= end
+            if minute > 200 { #expect(isCovered == (lag < 90)) }
+            tracker.sourceResponded(end: minute, at: .init(start: 0, end: end), sentAt: now)
+        }
+    }
+
+    @Test func aMirrorThatIsUpToDateNeedsNoRetention() {
+        var tracker = begunTracker(retentionMinutes: 0)
+        tracker.sourceResponded(end: 10, at: .init(start: 0, end: 10), sentAt: time(minute: 5))
+        #expect(tracker.firstGuaranteedOffset(now: time(minute: 5) + .milliseconds(999)) == 10)
+        #expect(tracker.firstGuaranteedOffset(now: time(minute: 5) + .seconds(1)) == .max)
+    }
+
+    @Test func theShorterOfTwoRetentionsCounts() {
+        var tracker = begunTracker()
+        tracker.retentionMs = .max
+        #expect(tracker.firstGuaranteedOffset(now: time(minute: 90)) == .max)
+        tracker.retentionMs = 10 * minuteMs
+        #expect(tracker.firstGuaranteedOffset(now: time(minute: 9)) == .max)
+    }
+
+    @Test func aGuaranteeFromTheFarFutureDoesNotCount() {
+        #expect(begunTracker().firstGuaranteedOffset(now: time(minute: -1)) == 0)
+        #expect(begunTracker().firstGuaranteedOffset(now: .distantPast) == .max)
+    }
+
+    @Test func onlyWhatTheNextLeaderHasReachedIsStored() {
+        var tracker = begunTracker()
+        let now = time(minute: 50)
+        tracker.sourceResponded(end: 10, at: .init(start: 0, end: 10), sentAt: now)
+        #expect(tracker.guaranteeToStore(highWatermark: 9, now: now) == nil)
+        #expect(tracker.guaranteeToStore(highWatermark: 10, now: now)?.timestamp == now.timestamp)
+    }
+
+    @Test(arguments: zip([Int64(0), 1_440], [180, 2]))
+    func renewalsAreRare(retentionMinutes: Int64, writesInThreeHours: Int) {
+        var tracker = begunTracker(retentionMinutes: retentionMinutes)
+        var writes = 0
+        for second in Int64(1)...10_800 {
+            let now = WallTime(timestamp: second * 1_000)
+            tracker.sourceResponded(end: 10, at: .init(start: 0, end: 10), sentAt: now)
+            guard let due = tracker.guaranteeToStore(highWatermark: 10, now: now) else { continue }
+            tracker.stored = due
+            writes += 1
+        }
+        #expect(writes == writesInThreeHours)
+    }
+}
