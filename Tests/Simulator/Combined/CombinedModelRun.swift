@@ -472,6 +472,7 @@ extension CombinedModelRun {
             for partition in source.partitions {
                 try driver.eventually("mirroring") { try compare(partition, of: source, copiedTo: target) }
             }
+            try driver.eventually("retention") { try keepTombstones(in: source, milliseconds: Site.deleteRetentionMs) }
         }
         for queue in queues { try driver.eventually("queue") { try queue.compare(with: history) } }
         for index in lagAudits.indices { try driver.eventually("lag history") { try lagAudits[index].check() } }
@@ -504,7 +505,12 @@ extension CombinedModelRun {
         }
     }
 
-    /// A mirrored topic may miss tombstones and what the source has deleted, and may halt; it never shows what the source has aborted.
+    private func keepTombstones(in site: Site, milliseconds: String) throws {
+        try site.client.set("delete.retention.ms", milliseconds, of: .topic(site.topics.compacted))
+    }
+
+    /// A mirrored topic may miss what the source has deleted, and may halt; it never shows what the source has aborted.
+    /// It may also miss tombstones, because a deposed leader can respond for longer than the sites keep them.
     private func compare(_ partition: TopicPartition, of source: Site, copiedTo target: Site) throws {
         let original = try source.client.bounds(of: partition)
         let topics = try target.client.send(MirrorCommand(.describe, source.name)).flatMap(\.topics)
@@ -516,6 +522,8 @@ extension CombinedModelRun {
         if status.mirroringState == .halted {
             driver.note("the mirror of \(partition) has halted: \(status.problem ?? "")")
             try readReplicas(of: partition, bounds, isStable: false, in: target) { _, _, _ in }
+            // A copy that takes longer than the source keeps its tombstones would halt again.
+            try keepTombstones(in: source, milliseconds: "600000")
             try target.client.send(MirrorCommand(.recopy, source.name, topics: [partition.topic]))
             throw NotYet("the mirror of \(partition) halts: \(status.problem ?? "")")
         }

@@ -15,6 +15,9 @@ import MartletSimulatedDisk
 
 /// One of the two Kafka clusters of a `CombinedModelRun`: its brokers, its etcd, its topics, and a client for administration.
 final class Site {
+    /// How long the compacted topic keeps its tombstones and markers.
+    static let deleteRetentionMs = "1000"
+
     let name: String
     let etcd = SimulatedEtcd()
     private(set) var members: [ClusterMember] = []
@@ -111,7 +114,8 @@ final class Site {
     func createTopics() throws {
         let common = [("segment.ms", "\(1 << Int.random(in: 6...10, using: &generator))")]
         let compaction = [
-            ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01"), ("delete.retention.ms", "1000"),
+            ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01"),
+            ("delete.retention.ms", Self.deleteRetentionMs),
         ]
         let factor = Int16(min(members.count, 3))
         try awaitHealth()
