@@ -181,7 +181,8 @@ package final class ControlThread {
         case .leave(let done): if let cluster { cluster.leave(completion: done) } else { done() }
         case .close(let done): proposals.close(completion: done)
         case .decide(let body): body(controllerEvents)
-        case .autoCreate(let names, let reply): controllerEvents.autoCreate(names, reply)
+        case .autoCreate(let names, let announcer, let reply):
+            controllerEvents.autoCreate(names, announcer: announcer, reply)
         case .changeInSyncReplicas(let changes, let reply): controllerEvents.changeInSyncReplicas(changes, reply)
         case .leaveInSyncReplicas(let partitions): controllerEvents.leaveInSyncReplicas(partitions)
         case .producerIDs(let reply): controllerEvents.allocateProducerIDs(reply)

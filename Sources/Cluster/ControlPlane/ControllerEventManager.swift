@@ -12,6 +12,9 @@ import MartletRuntime
 /// Decides on the changes of metadata that shards and clients request. A reply is sent when every shard has applied the
 /// change.
 final class ControllerEventManager {
+    /// A change fails if it is still different after this many announcements.
+    private static let maximumAnnouncements = 10
+
     private let loop: EventLoop
     let nodeID: NodeID
     let configuration: BrokerConfiguration
@@ -76,8 +79,10 @@ final class ControllerEventManager {
         }
     }
 
-    func autoCreate(_ names: [String], _ reply: @escaping ([String: ErrorCode]) -> Void) {
-        decide { [self] controller, random in
+    func autoCreate(
+        _ names: [String], announcer: ChangeAuditor.Announcer?, _ reply: @escaping ([String: ErrorCode]) -> Void
+    ) {
+        decide(announcer: announcer, announced: []) { [self] controller, random in
             let result = controller.autoCreateTopics(names, using: &random)
             return decision(result) { outcome in
                 reply(outcome ?? Dictionary(uniqueKeysWithValues: names.map { ($0, .kafkaStorageError) }))
@@ -103,6 +108,34 @@ final class ControllerEventManager {
         }
     }
 
+    /// Stores a decision only if all its changes were announced in the audit. Otherwise announces the rest, and decides again.
+    ///
+    /// Other decisions go on meanwhile, since the audit's topic may need one. So a single announcement would not do:
+    ///
+    /// 1. A client removes all rules of a user, and the removal of the only rule is announced.
+    /// 2. Somebody adds a second rule.
+    /// 3. The decision is made again, and removes both.
+    private func decide(
+        announcer: ChangeAuditor.Announcer?, announced: Set<String>, round: Int = 0,
+        _ body: @escaping (Controller, inout ProcessRandomNumberGenerator) -> Decision
+    ) {
+        guard let announcer else { return decide(body) }
+        decide { [self] controller, random in
+            var decision = body(controller, &random)
+            let changes = decision.records.compactMap { $0.announcement(over: controller.image) }
+            let missing = changes.filter { !announced.contains($0) }
+            guard !missing.isEmpty else { return decision }
+            decision.postpone = { [self, conclude = decision.conclude] in
+                guard round < ControllerEventManager.maximumAnnouncements else { return conclude(false) }
+                let resume = loop.expect { [self] (_: Void) in
+                    decide(announcer: announcer, announced: announced.union(missing), round: round + 1, body)
+                }
+                announcer(missing) { resume(()) }
+            }
+            return decision
+        }
+    }
+
     /// - Parameter reply: gets the result's reply; nil if its records were not stored.
     func decision<Reply>(
         _ result: ControllerResult<Reply>, needsNewestImage: Bool = false, _ reply: @escaping (Reply?) -> Void
@@ -119,10 +152,11 @@ final class ControllerEventManager {
 
 extension ControllerEventManager: DecisionMaker {
     func decide<Reply>(
+        announcer: ChangeAuditor.Announcer?,
         _ body: @escaping (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
         reply: @escaping @Sendable (Reply?, ProposedChange) -> Void
     ) {
-        decide { [self] controller, random in
+        decide(announcer: announcer, announced: []) { [self] controller, random in
             let result = body(controller, &random)
             return decision(result, needsNewestImage: true) {
                 reply($0, ProposedChange(base: controller.image, records: result.records, isConfirmed: $0 != nil))
@@ -131,11 +165,11 @@ extension ControllerEventManager: DecisionMaker {
     }
 
     func decide<Response: ChangeResponse>(
-        within limit: MutationLimit?,
+        within limit: MutationLimit?, announcer: ChangeAuditor.Announcer?,
         _ body: @escaping (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) -> ControllerResult<Response>,
         reply: @escaping @Sendable (Response, ProposedChange) -> Void
     ) {
-        decide { [self] controller, random in
+        decide(announcer: announcer, announced: []) { [self] controller, random in
             let now = loop.now
             var budget = limit.map { mutations.budget($0.quota, isStrict: $0.isStrict, now: now) }
             var result = body(controller, &random) { budget?.permits($0) ?? true }

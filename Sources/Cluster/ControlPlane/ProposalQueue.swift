@@ -14,9 +14,17 @@ struct Decision {
     /// 1. A permission is granted through another broker, while this one is cut off from etcd.
     /// 2. A client revokes it here. This broker's image lacks it, so the decision has no records.
     /// 3. The client is told that the permission is gone, and it stays.
-    var needsNewestImage = false
+    let needsNewestImage: Bool
     /// Runs once, before the next decision is made. If the records are stored, the shards have been sent the change by then.
     let conclude: (_ isStored: Bool) -> Void
+    /// If set, the queue calls it in place of storing the records, and goes on with the next decision.
+    var postpone: (() -> Void)?
+
+    init(records: [MetadataRecord], needsNewestImage: Bool = false, conclude: @escaping (_ isStored: Bool) -> Void) {
+        self.records = records
+        self.needsNewestImage = needsNewestImage
+        self.conclude = conclude
+    }
 
     /// Whether the decision holds although the log has failed.
     fileprivate var isIndependentOfLog: Bool { records.isEmpty && !needsNewestImage }
@@ -134,6 +142,7 @@ final class ProposalQueue {
         precondition(!isProposing, "a decision is made from an image that has all earlier ones")
         let decision = decide(follower.image)
         guard follower.failure == nil else { return decision.conclude(decision.isIndependentOfLog) }
+        if let postpone = decision.postpone { return postpone() }
         isProposing = true
         let records = decision.records.storable(startingAt: follower.image.formatLevel)
         metadataLog.propose(records, behind: follower.newestEntry, now: wallClock()) { [self] outcome in

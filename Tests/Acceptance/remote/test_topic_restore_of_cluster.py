@@ -177,8 +177,9 @@ def test_running_groups_get_every_unread_record_although_everything_is_killed(cl
     produce(cluster, "orders", ["later"])
     cluster.backup.verify("--read", "--point", json.loads(cluster.call("remote", "checkpoint", "--json"))["point"])
     audit = "".join(path.read_text() for path in tmp_path.glob("audit-*")).splitlines()
-    (line,) = [line for line in audit if "restore topic orders" in line]
-    assert "User:admin" in line
+    lines = [json.loads(line) for line in audit if "restore topic orders" in line]
+    assert [line["message"] for line in lines] == ["change requested", "changed"]
+    assert {line["principal"] for line in lines} == {"User:admin"}
 
 
 def test_a_leader_serves_all_records_alone_and_may_be_killed_before_its_followers_have_them(cluster):

@@ -22,13 +22,12 @@ enum ElectLeadersHandler {
             return context.respond(response)
         }
         let respond: (ElectLeadersResponse) -> Void = context.respondLater()
-        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
+        let auditor = context.auditor
         let channel = context.shard.controllerChannel
         service.collectLogs(of: body.partitionsToCompare(in: context.shard.view.image)) { logs in
-            channel.decide(within: nil) { controller, _, _ in
+            channel.decide(within: nil, auditor: auditor) { controller, _, _ in
                 controller.electLeaders(body, logs: logs)
-            } completion: { response, change in
-                audit({ change.auditTexts }, change.isConfirmed)
+            } completion: { response, _ in
                 respond(response)
             }
         }

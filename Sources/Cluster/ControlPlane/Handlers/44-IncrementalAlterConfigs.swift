@@ -27,39 +27,40 @@ enum IncrementalAlterConfigsHandler {
         let controllerChannel = context.shard.controllerChannel
         if refused.isEmpty, let change = onlyChange(of: BrokerSetting.metadataStore.name, body, context) {
             let store = change.operation == .set ? change.value : nil
-            return controllerChannel.moveMetadata(
-                to: store, isDryRun: body.validateOnly,
-                completion: respondLater(key: change.name, body: body, context: context))
+            return perform(changeOf: change.name, body: body, context: context) { isDryRun, completion in
+                controllerChannel.moveMetadata(to: store, isDryRun: isDryRun, completion: completion)
+            }
         }
         if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.recover", body, context),
             change.value == "true"
         {
-            return controllerChannel.recoverMetadata(
-                isDryRun: body.validateOnly, completion: respondLater(key: change.name, body: body, context: context))
+            return perform(changeOf: change.name, body: body, context: context) { isDryRun, completion in
+                controllerChannel.recoverMetadata(isDryRun: isDryRun, completion: completion)
+            }
         }
-        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
-        context.decide { [body, user = context.actingUser] controller, _ in
+        let auditor = context.auditor
+        let loggerChanges = changesOfLoggers(in: body)
+        context.decide(announcing: loggerChanges) { [body, user = context.actingUser] controller, _ in
             controller.incrementalAlterConfigs(body, from: user) { changes throws(ControllerError) in
                 try BrokerLoggers(.shared).alter(changes, validateOnly: body.validateOnly)
             }
-        } amend: { [body, session = context.session] response in
+        } amend: { [session = context.session] response in
             for row in response.responses {
                 let refusal = RefusedWrite(settingsOf: row.resourceType, error: row.errorCode)
                 if let refusal { session.report(refusal) }
             }
-            audit({ changedLoggers(body, response) }, true)
+            let loggers = ConfigurationResource.brokerLoggerType
+            if response.responses.contains(where: { $0.resourceType == loggers && $0.errorCode == .none }) {
+                auditor.report(loggerChanges, isConfirmed: true)
+            }
             response.responses += refused
         }
     }
 
     /// The levels of loggers are not in the metadata, whose changes are audited by their records.
-    private static func changedLoggers(
-        _ body: IncrementalAlterConfigsRequest, _ response: IncrementalAlterConfigsResponse
-    ) -> [String] {
+    private static func changesOfLoggers(in body: IncrementalAlterConfigsRequest) -> [String] {
+        guard !body.validateOnly else { return [] }
         let loggers = ConfigurationResource.brokerLoggerType
-        guard !body.validateOnly,
-            response.responses.contains(where: { $0.resourceType == loggers && $0.errorCode == .none })
-        else { return [] }
         return body.resources.filter { $0.resourceType == loggers }.flatMap(\.configs).map {
             "set logger \($0.name) to \($0.value ?? "its default")"
         }
@@ -78,17 +79,21 @@ enum IncrementalAlterConfigsHandler {
         return change
     }
 
-    /// Lets the session wait until the returned function is given the outcome.
-    private static func respondLater(
-        key: String, body: IncrementalAlterConfigsRequest, context: RequestContext
-    ) -> (ControllerError?) -> Void {
+    /// Audits and runs an operation on the store of the metadata, and responds with its outcome.
+    private static func perform(
+        changeOf key: String, body: IncrementalAlterConfigsRequest, context: RequestContext,
+        operation: @escaping (_ isDryRun: Bool, _ completion: @escaping (ControllerError?) -> Void) -> Void
+    ) {
         let respond: (IncrementalAlterConfigsResponse) -> Void = context.respondLater()
-        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
-        return { error in
-            if !body.validateOnly { audit({ ["change \(key)"] }, error == nil) }
-            var response = IncrementalAlterConfigsResponse()
-            response.responses = body.resources.map { .init(error, for: $0) }
-            respond(response)
+        let auditor = context.auditor
+        let changes = body.validateOnly ? [] : ["change \(key)"]
+        auditor.announce(changes) {
+            operation(body.validateOnly) { error in
+                auditor.report(changes, isConfirmed: error == nil)
+                var response = IncrementalAlterConfigsResponse()
+                response.responses = body.resources.map { .init(error, for: $0) }
+                respond(response)
+            }
         }
     }
 }

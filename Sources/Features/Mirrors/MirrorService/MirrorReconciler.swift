@@ -109,7 +109,6 @@ final class MirrorReconciler {
         attendedAt = manager.loop.now
         if case .success(let client) = client {
             schemas = SchemaMirror(name: name, settings: settings, client: client, manager: manager, dryRun: dryRun)
-            schemas?.onChange = { [weak self] change, isConfirmed in self?.audit([change], isConfirmed: isConfirmed) }
         }
         scheduleRound(after: .zero)
     }
@@ -349,11 +348,11 @@ final class MirrorReconciler {
 
     private func align(_ round: Round, refusedGrowth: [String: ControllerError]) {
         guard dryRun == nil else { return predictAlignment(round) }
-        manager.controllerChannel.decide { [name, survey = round.survey] controller, random in
+        let auditor = manager.auditor(ofMirror: name, source: settings.source)
+        manager.controllerChannel.decide(auditor: auditor) { [name, survey = round.survey] controller, random in
             controller.align(mirror: name, with: survey, refusedGrowth: refusedGrowth, using: &random)
-        } completion: { [self] report, change in
+        } completion: { [self] report, _ in
             guard !hasEnded else { return }
-            audit(change.auditTexts, isConfirmed: change.isConfirmed)
             guard let report else {
                 finish(round, problem: "the metadata of this cluster cannot be changed")
                 return
@@ -382,14 +381,6 @@ final class MirrorReconciler {
             round.status.remarks += predicted.remarks
             finish(round, problem: predicted.problem)
         }
-    }
-
-    /// Audits changes as those of the principal `Mirror:NAME`, since no user has requested them.
-    private func audit(_ changes: @autoclosure () -> [String], isConfirmed: Bool) {
-        guard manager.audit.isComplete else { return }
-        manager.audit.write(
-            changes().map { .changed($0, request: "mirror", [], isConfirmed: isConfirmed) },
-            by: AuditedClient(principal: .mirror(name), host: settings.source, listener: ""))
     }
 
     // MARK: 4. Offsets

@@ -7,6 +7,7 @@ import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLogStorage
 import MartletMetadata
+import MartletMirrorController
 import MartletMirroring
 import MartletPartitions
 import MartletRegistryService
@@ -25,7 +26,7 @@ package final class MirroringService: ShardService {
     let shares: ShareGroupService
     let controllerChannel: ControllerChannel
     let schemas: SchemaRegistryService
-    let audit: AuditLogger
+    private let audit: AuditLogger
     let peers: Peers<MirroringService>
     private(set) var partitions: [TopicIDPartition: MirroredPartition] = [:]
     /// One for each running mirror that has partitions here, by the mirror's name.
@@ -48,6 +49,12 @@ package final class MirroringService: ShardService {
         schemas = shard.service(SchemaRegistryService.self)
         audit = shard.environment.access.audit
         self.peers = peers
+    }
+
+    /// Audits changes as those of the principal `Mirror:NAME`, since no user has requested them.
+    func auditor(ofMirror name: String, source: String) -> ChangeAuditor {
+        let client = AuditedClient(principal: .mirror(name), host: source, listener: "")
+        return ChangeAuditor(logger: audit, client: client, request: "mirror")
     }
 
     package var apis: [ServedApi] { [ServedApi(.manageMirrors, self, ManageMirrorsHandler.handle)] }

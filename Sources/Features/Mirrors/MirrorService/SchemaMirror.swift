@@ -44,8 +44,6 @@ final class SchemaMirror {
 
     private static let defaultContext = "."
 
-    /// Called for each change of the registry.
-    var onChange: RegistryServer.Changed = { _, _ in }
     private let name: String
     private let settings: MirrorSettings
     private let client: Client
@@ -243,7 +241,8 @@ final class SchemaMirror {
     private func write(_ requests: ArraySlice<RegistryRequest>, completion: @escaping Completion) {
         guard !hasEnded, dryRun == nil, let request = requests.first else { return completion(nil) }
         guard let operation = try? RegistryOperation(request) else { preconditionFailure("a route serves a copy") }
-        manager.schemas.registry.serve(operation, changed: onChange) { [self] response in
+        let auditor = manager.auditor(ofMirror: name, source: settings.source)
+        manager.schemas.registry.serve(operation, auditor: auditor) { [self] response in
             if response.isSuccess {
                 write(requests.dropFirst(), completion: completion)
             } else {

@@ -1,3 +1,4 @@
+import MartletBrokerCore
 import MartletRegistryProtocol
 import MartletRuntime
 import MartletSchemaRegistry
@@ -31,24 +32,21 @@ package final class RegistryServer {
         }
     }
 
-    /// Called for a change that was made, or may have been.
-    package typealias Changed = (_ summary: String, _ isConfirmed: Bool) -> Void
-
     /// Called with the time that a worker thread has spent on deciding a request.
     package typealias Charge = (Interval) -> Void
 
     /// What the sender of a request is told before the response.
     private struct Callbacks {
-        let changed: Changed
+        let auditor: ChangeAuditor
         let charge: Charge
     }
 
     /// Serves a request of a client.
     package func serve(
-        _ operation: RegistryOperation, changed: @escaping Changed, charge: @escaping Charge = { _ in },
+        _ operation: RegistryOperation, auditor: ChangeAuditor, charge: @escaping Charge = { _ in },
         completion: @escaping (RegistryResponse) -> Void
     ) {
-        let callbacks = Callbacks(changed: changed, charge: charge)
+        let callbacks = Callbacks(auditor: auditor, charge: charge)
         admit(operation, completion: { if let response = $0 { completion(response) } }) { [self] respond in
             reader.catchUp(within: .seconds(isBehind ? 0 : 1)) { [self] isCurrent in
                 guard !isCurrent else { return decide(operation, callbacks, respond) }
@@ -112,11 +110,13 @@ package final class RegistryServer {
                 respond(decision.response)
             } else {
                 let decided = RegistryWriter.Decided(decision: decision, offset: offset, leader: leader)
-                write(operation, decided, mayForward: true) { response in
-                    if let response, response.isSuccess || response.status >= 500 {
-                        callbacks.changed(decision.summary, response.isSuccess)
+                callbacks.auditor.announce([decision.summary]) { [self] in
+                    write(operation, decided, mayForward: true) { response in
+                        if let response, response.isSuccess || response.status >= 500 {
+                            callbacks.auditor.report([decision.summary], isConfirmed: response.isSuccess)
+                        }
+                        respond(response)
                     }
-                    respond(response)
                 }
             }
         }

@@ -23,10 +23,7 @@ extension RegistryServer {
     ) {
         var operation = operation
         operation.permissions = CallerPermissions(user.requester, user.client, access, post: post)
-        let changed = { [audit = access.audit] (change: String, isConfirmed: Bool) in
-            guard audit.isComplete else { return }
-            audit.write([.changed(change, request: "registry", [], isConfirmed: isConfirmed)], by: user.client)
-        }
-        serve(operation, changed: changed, charge: charge, completion: completion)
+        let auditor = ChangeAuditor(logger: access.audit, client: user.client, request: "registry")
+        serve(operation, auditor: auditor, charge: charge, completion: completion)
     }
 }

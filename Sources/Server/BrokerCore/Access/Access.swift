@@ -30,10 +30,6 @@ package final class Access {
         }
     }
 
-    /// Audits the changes of a request. `changes` is called only if there is an audit. If they are not confirmed, they
-    /// may or may not have been stored.
-    package typealias ChangeAuditor = (_ changes: () -> [String], _ isConfirmed: Bool) -> Void
-
     /// What the audit has as the listener of the HTTP API.
     package static let httpListener = "console"
 
@@ -178,14 +174,10 @@ package final class Access {
 
     // MARK: Changes
 
-    /// Returns the function that audits what the request that is being served will change.
-    package func changeAuditor(_ api: ApiKey, request: UInt64) -> ChangeAuditor {
-        guard manager.audit.isComplete else { return { _, _ in } }
-        let client = client(login.principal)
+    /// Returns the auditor of what the request that is being served will change.
+    func changeAuditor(_ api: ApiKey, request: UInt64) -> ChangeAuditor {
         let rulings = lastRulings.request == request ? lastRulings.rulings : []
-        return { [audit = manager.audit] changes, isConfirmed in
-            let events = changes().map { AuditEvent.changed($0, request: api.name, rulings, isConfirmed: isConfirmed) }
-            audit.write(events, by: client)
-        }
+        return ChangeAuditor(
+            logger: manager.audit, client: client(login.principal), request: api.name, rulings: rulings)
     }
 }

@@ -36,11 +36,25 @@ package struct Refusal: Hashable, Sendable {
     }
 }
 
+/// Who has requested a change, and which rules have allowed it.
+struct ChangeOrigin: Sendable {
+    let client: AuditedClient
+    let request: String
+    let rulings: [Ruling]
+}
+
+/// How far a change has come. The raw value is the message of its line.
+package enum ChangeStage: String, Sendable {
+    case requested = "change requested"
+    case confirmed = "changed"
+    case unconfirmed = "change not confirmed"
+}
+
 package enum AuditEvent: Hashable, Sendable {
     case loggedIn(mechanism: String)
     case loginFailed(mechanism: String, reason: String)
     case refused(Refusal, isEnforced: Bool)
-    case changed(String, request: String, [Ruling], isConfirmed: Bool)
+    case change(String, request: String, [Ruling], stage: ChangeStage)
     /// Stands for failed logins, or for refusals of one kind of request, beyond the lines that a second may have.
     case flood(request: String)
 
@@ -49,7 +63,7 @@ package enum AuditEvent: Hashable, Sendable {
         case .loggedIn: "login"
         case .loginFailed: "login failed"
         case .refused(_, let isEnforced): isEnforced ? "refused" : "would refuse"
-        case .changed(_, _, _, let isConfirmed): isConfirmed ? "changed" : "change not confirmed"
+        case .change(_, _, _, let stage): stage.rawValue
         case .flood: "further refusals"
         }
     }
@@ -64,7 +78,7 @@ package enum AuditEvent: Hashable, Sendable {
                 ("resource", "\(refusal.resource)"),
                 ("rule", "\(refusal.ruling)"),
             ]
-        case .changed(let change, let request, let rulings, _):
+        case .change(let change, let request, let rulings, _):
             [("request", request), ("change", change), ("rule", rulings.map(\.description).joined(separator: "; "))]
         case .flood(let request): [("request", request)]
         }

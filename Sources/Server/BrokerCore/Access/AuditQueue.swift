@@ -23,7 +23,9 @@ final class AuditQueue {
     /// The lines that are being stored.
     private var batch: [[UInt8]] = []
     private var failures = 0
-    private var closeCompletion: (() -> Void)?
+    private var storedCount = 0
+    /// Each completion is called when `storedCount` has reached its count.
+    private var flushes = Deque<(count: Int, completion: () -> Void)>()
 
     init(_ sink: any AuditSink, loop: EventLoop) {
         self.sink = sink
@@ -42,22 +44,26 @@ final class AuditQueue {
         if batch.isEmpty { storeNext() }
     }
 
-    /// Waits up to two seconds for the sink.
-    func close(completion: @escaping () -> Void) {
-        guard !batch.isEmpty else {
-            completion()
-            return
-        }
-        closeCompletion = completion
-        loop.schedule(after: .seconds(2)) { [self] in
-            for line in batch + waiting { divert(line) }
-            finishClosing()
-        }
+    /// Calls `completion` when the sink has stored the lines that wait now.
+    func flush(completion: @escaping () -> Void) {
+        guard !batch.isEmpty else { return completion() }
+        flushes.append((count: storedCount + batch.count + waiting.count, completion: completion))
     }
 
-    private func finishClosing() {
-        guard let completion = closeCompletion.take() else { return }
-        completion()
+    /// Waits up to two seconds for the sink.
+    func close(completion: @escaping () -> Void) {
+        let closed = Awaited<Void>(on: loop, within: .seconds(2), else: {}) { [self] _ in
+            for line in batch + waiting { divert(line) }
+            completion()
+        }
+        flush { closed.finish(()) }
+    }
+
+    private func completeFlushes() {
+        while let flush = flushes.first, flush.count <= storedCount {
+            _ = flushes.popFirst()
+            flush.completion()
+        }
     }
 
     private func storeNext() {
@@ -67,15 +73,17 @@ final class AuditQueue {
             bytes += line.count
         }
         waitingBytes -= bytes
-        if batch.isEmpty { finishClosing() } else { store() }
+        if !batch.isEmpty { store() }
     }
 
     private func store() {
         sink.store(batch) { [self] problem in
             guard let problem else {
+                storedCount += batch.count
                 batch = []
                 failures = 0
                 storeNext()
+                completeFlushes()
                 return
             }
             failures += 1
@@ -102,10 +110,12 @@ struct AuditFile: AuditSink {
     let loop: EventLoop
     let pool: BlockingPool
 
+    private var directory: String { path.lastIndex(of: "/").map { String(path[...$0]) } ?? "." }
+
     func store(_ lines: [[UInt8]], completion: @escaping (String?) -> Void) {
         loop.run(
             on: pool,
-            job: { [path, fileSystem] in
+            job: { [path, directory, fileSystem] in
                 do {
                     let file = try fileSystem.open(path, .readWriteCreate)
                     let bytes = Array(lines.joined())
@@ -117,6 +127,8 @@ struct AuditFile: AuditSink {
                         return "\(path): the disk is full"
                     }
                     try file.sync()
+                    // A new file is lost in a power failure until its name is durable too.
+                    if end == 0 { try fileSystem.syncDirectory(directory) }
                     return nil
                 } catch {
                     return "\(error)"

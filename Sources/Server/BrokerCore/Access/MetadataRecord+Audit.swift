@@ -4,12 +4,25 @@ import MartletConfiguration
 import MartletMetadata
 
 extension MetadataRecord {
+    static func auditText(creating topic: String) -> String { "create topic \(topic)" }
+
+    /// The `auditText` without what the controller chooses at random, so that it is the same when the decision is made again.
+    package func announcement(over base: ClusterImage) -> String? {
+        if case .partition(let record) = self, let topic = base.topics[record.topicId],
+            record.partition >= topic.partitions.count
+        {
+            return "add partition \(topic.name)-\(record.partition)"
+        }
+        if case .account(.token(let token)) = self { return "create or change a delegation token of \(token.owner)" }
+        return auditText(over: base)
+    }
+
     /// What the record changes, without secrets; nil if another record of the same change says it.
     ///
     /// - Parameter base: the metadata before the change.
     func auditText(over base: ClusterImage) -> String? {
         switch self {
-        case .topic(let record): "create topic \(record.name)"
+        case .topic(let record): MetadataRecord.auditText(creating: record.name)
         case .topicRemoval(let record): "delete topic \(base.topics[record.topicId]?.name ?? "\(record.topicId)")"
         case .partition(let record):
             base.topics[record.topicId].map { topic in

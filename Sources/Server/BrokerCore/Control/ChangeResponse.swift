@@ -8,9 +8,10 @@ import MartletRuntime
 package protocol DecisionMaker: AnyObject {
     /// Makes a decision, and replies when all shards have applied it. The decision is made again if another change of
     /// the metadata is stored first. With a limit, the decision calls its last argument before it creates or removes
-    /// that many partitions, and the reply tells the client how long to pause.
+    /// that many partitions, and the reply tells the client how long to pause. With an announcer, a change is stored only
+    /// after it was announced.
     func decide<Response: ChangeResponse>(
-        within limit: MutationLimit?,
+        within limit: MutationLimit?, announcer: ChangeAuditor.Announcer?,
         _ decision:
             @escaping (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) -> ControllerResult<Response>,
         reply: @escaping @Sendable (Response, ProposedChange) -> Void)
@@ -18,6 +19,7 @@ package protocol DecisionMaker: AnyObject {
     /// The same for a decision whose reply is no response of Kafka's protocol. The reply is nil if the change was not
     /// stored, or if nothing had to change according to metadata that may be stale.
     func decide<Reply>(
+        announcer: ChangeAuditor.Announcer?,
         _ decision: @escaping (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
         reply: @escaping @Sendable (Reply?, ProposedChange) -> Void)
 }
@@ -36,7 +38,7 @@ package struct ProposedChange: Sendable {
         self.isConfirmed = isConfirmed
     }
 
-    package var auditTexts: [String] { records.compactMap { $0.auditText(over: base) } }
+    var auditTexts: [String] { records.compactMap { $0.auditText(over: base) } }
 }
 
 /// A response to a request that changes metadata.

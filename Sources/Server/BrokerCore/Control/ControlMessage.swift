@@ -29,7 +29,7 @@ package enum ControlMessage: Sendable {
     /// Decide on a change. The function submits the decision and sends its reply back.
     case decide(@Sendable (any DecisionMaker) -> Void)
     /// Creates topics that a client named and that do not exist, with the broker's defaults.
-    case autoCreate([String], reply: @Sendable ([String: ErrorCode]) -> Void)
+    case autoCreate([String], announcer: ChangeAuditor.Announcer?, reply: @Sendable ([String: ErrorCode]) -> Void)
     /// Change the in-sync replicas of partitions that this broker leads. The reply has the partitions that were
     /// refused.
     case changeInSyncReplicas([InSyncProposal], reply: @Sendable (Set<TopicIDPartition>) -> Void)

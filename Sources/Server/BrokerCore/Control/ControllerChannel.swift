@@ -2,6 +2,7 @@ import MartletBytes
 import MartletController
 import MartletKafkaProtocol
 import MartletLogging
+import MartletMetadata
 import MartletPartitions
 import MartletQuotas
 import MartletReplication
@@ -35,33 +36,47 @@ package final class ControllerChannel {
     ///
     /// - Parameters:
     ///   - limit: the quota on creating and removing partitions; nil if there is none.
+    ///   - auditor: audits the change, before and after it is stored; nil for the broker's own changes.
     ///   - decision: before it creates or removes partitions, it asks its last argument whether the quota permits that
     ///     number.
     package func decide<Response: ChangeResponse>(
-        within limit: MutationLimit?,
+        within limit: MutationLimit?, auditor: ChangeAuditor? = nil,
         _ decision:
             @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) ->
             ControllerResult<Response>,
         completion: @escaping (Response, ProposedChange) -> Void
     ) {
-        let decided = loop.expect(completion)
+        let decided = expectDecision(auditor: auditor, completion: completion)
         control?.post(
-            .decide { maker in
-                maker.decide(within: limit, decision) { response, change in decided((response, change)) }
+            .decide { [announcer = auditor?.announcer] maker in
+                maker.decide(within: limit, announcer: announcer, decision) { response, change in
+                    decided((response, change))
+                }
             })
     }
 
     /// The same for a decision whose reply is no response of Kafka's protocol. `completion` gets nil if the change was
     /// not stored.
     package func decide<Reply>(
+        auditor: ChangeAuditor? = nil,
         _ decision: @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
         completion: @escaping (Reply?, ProposedChange) -> Void
     ) {
-        let decided = loop.expect(completion)
+        let decided = expectDecision(auditor: auditor, completion: completion)
         control?.post(
-            .decide { maker in
-                maker.decide(decision) { reply, change in decided((reply, change)) }
+            .decide { [announcer = auditor?.announcer] maker in
+                maker.decide(announcer: announcer, decision) { reply, change in decided((reply, change)) }
             })
+    }
+
+    /// Returns the callback for the control plane, which has the outcome audited and passed to `completion`.
+    private func expectDecision<Value: Sendable>(
+        auditor: ChangeAuditor?, completion: @escaping (Value, ProposedChange) -> Void
+    ) -> @Sendable ((Value, ProposedChange)) -> Void {
+        loop.expect { (value: Value, change: ProposedChange) in
+            auditor?.report(change.auditTexts, isConfirmed: change.isConfirmed)
+            completion(value, change)
+        }
     }
 
     /// Proposes changes of in-sync replicas. `completion` receives the partitions whose change was refused.
@@ -94,9 +109,7 @@ package final class ControllerChannel {
     // MARK: Topics that are created on demand
 
     /// Auto-creates topics that a client named. The current response says that they do not exist; a retry finds them.
-    ///
-    /// - Parameter onCreation: is given the name of each new topic.
-    func create(_ names: [String], onCreation: @escaping (String) -> Void) {
+    func create(_ names: [String], auditor: ChangeAuditor?) {
         var fresh: [String] = []
         for name in names where !autoCreating.contains(name) {
             autoCreating.insert(name)
@@ -105,13 +118,14 @@ package final class ControllerChannel {
         guard !fresh.isEmpty else { return }
         let reply = loop.expect { [unowned self] (outcome: [String: ErrorCode]) in
             created(outcome)
-            for name in fresh where outcome[name] == ErrorCode.none { onCreation(name) }
+            let new = fresh.filter { outcome[$0] == ErrorCode.none }
+            auditor?.report(new.map { MetadataRecord.auditText(creating: $0) }, isConfirmed: true)
         }
-        control?.post(.autoCreate(fresh, reply: reply))
+        control?.post(.autoCreate(fresh, announcer: auditor?.announcer, reply: reply))
     }
 
     /// Requests the creation of an internal topic.
-    package func create(_ internalTopic: String) { create([internalTopic]) { _ in } }
+    package func create(_ internalTopic: String) { create([internalTopic], auditor: nil) }
 
     func isCreating(_ name: String) -> Bool { autoCreating.contains(name) }
 

@@ -77,8 +77,7 @@ final class MetadataHandler {
 
     private func createMissingTopics() {
         guard !topicsToCreate.isEmpty else { return }
-        let audit = context.access.changeAuditor(.metadata, request: context.request.number)
-        context.shard.controllerChannel.create(topicsToCreate) { name in audit({ ["create topic \(name)"] }, true) }
+        context.shard.controllerChannel.create(topicsToCreate, auditor: context.auditor)
     }
 
     private func response(with topics: [Row]) -> MetadataResponse {

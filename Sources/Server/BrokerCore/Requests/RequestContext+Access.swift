@@ -8,6 +8,9 @@ import MartletRuntime
 extension RequestContext {
     package var access: Access { session.identity.access }
 
+    /// Audits this request's changes, with the rules that have allowed it so far.
+    package var auditor: ChangeAuditor { access.changeAuditor(request.key, request: request.number) }
+
     /// The client, for work that goes on after this request.
     ///
     /// Its client id is clipped, because one request can have it stored with thousands of settings.

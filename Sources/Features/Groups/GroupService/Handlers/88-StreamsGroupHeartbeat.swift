@@ -45,11 +45,10 @@ enum StreamsGroupHeartbeatHandler {
                 ? nil : "\($0.name) (this needs the permission Create)"
         }
         guard !request.topics.isEmpty else { return completion(denied) }
-        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
-        context.shard.controllerChannel.decide(within: limit) { [request] controller, random, permits in
+        context.shard.controllerChannel.decide(within: limit, auditor: context.auditor) {
+            [request] controller, random, permits in
             controller.createTopics(request, using: &random, permits: permits)
-        } completion: { response, change in
-            audit({ change.auditTexts }, change.isConfirmed)
+        } completion: { response, _ in
             let failed = response.topics.filter {
                 ![.none, .topicAlreadyExists].contains($0.errorCode)
             }

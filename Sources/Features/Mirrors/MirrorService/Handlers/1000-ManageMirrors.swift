@@ -64,11 +64,9 @@ enum ManageMirrorsHandler {
             }
         }
         let respond: (ManageMirrorsResponse) -> Void = context.respondLater()
-        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
-        context.shard.controllerChannel.decide { controller, _ in
+        context.shard.controllerChannel.decide(auditor: context.auditor) { controller, _ in
             controller.changeMirror(command)
-        } completion: { reply, change in
-            audit({ change.auditTexts }, change.isConfirmed)
+        } completion: { reply, _ in
             if let reply {
                 respond(ManageMirrorsResponse(reply))
             } else {

@@ -85,11 +85,11 @@ enum ManageBackupHandler {
     }
 
     private static func claim(_ context: RequestContext, service: RemoteStorageService) {
-        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
-        respond(to: context, service: service) { worker, reply in
+        let auditor = context.auditor
+        respond(to: context, service: service, announcing: ["claim the backup"]) { worker, reply in
             worker.claim(completion: reply)
         } makeResponse: { [shard = context.shard] (store: StoreID) in
-            audit({ ["the backup goes on in the store \(store)"] }, true)
+            auditor.report(["the backup goes on in the store \(store)"], isConfirmed: true)
             var response = status(shard, service: service, problems: [])
             response.store = store.description
             return response
@@ -98,19 +98,21 @@ enum ManageBackupHandler {
 
     /// Runs `work` on the worker's thread. The response is its error, or else what `makeResponse` makes of its result.
     private static func respond<Value: Sendable>(
-        to context: RequestContext, service: RemoteStorageService,
+        to context: RequestContext, service: RemoteStorageService, announcing changes: [String] = [],
         work: @escaping @Sendable (RemoteWorker, @escaping RemoteCompletion<Value>) -> Void,
         makeResponse: @escaping (Value) -> ManageBackupResponse
     ) {
         let respond: Respond = context.respondLater()
-        service.callWorker(work) { (result: Result<Value, RemoteError>?) in
-            switch result {
-            case .success(let value):
-                respond(makeResponse(value))
-            case .failure(let error):
-                respond(ManageBackupResponse(ControllerError(.unknownServerError, "\(error)")))
-            case nil:
-                respond(ManageBackupResponse(ControllerError(.notController, "The broker is stopping.")))
+        context.auditor.announce(changes) {
+            service.callWorker(work) { (result: Result<Value, RemoteError>?) in
+                switch result {
+                case .success(let value):
+                    respond(makeResponse(value))
+                case .failure(let error):
+                    respond(ManageBackupResponse(ControllerError(.unknownServerError, "\(error)")))
+                case nil:
+                    respond(ManageBackupResponse(ControllerError(.notController, "The broker is stopping.")))
+                }
             }
         }
     }
@@ -120,11 +122,9 @@ enum ManageBackupHandler {
         _ decision: @escaping @Sendable (Controller) -> ControllerResult<ControllerError?>
     ) {
         let respond: Respond = context.respondLater()
-        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
-        context.shard.controllerChannel.decide { controller, _ in
+        context.shard.controllerChannel.decide(auditor: context.auditor) { controller, _ in
             decision(controller)
-        } completion: { [shard = context.shard] reply, change in
-            audit({ change.auditTexts }, change.isConfirmed)
+        } completion: { [shard = context.shard] reply, _ in
             switch reply {
             case .some(nil): respond(status(shard, service: service, problems: []))
             case .some(let refusal): respond(ManageBackupResponse(refusal))

@@ -36,16 +36,15 @@ enum RestoreTopicHandler {
             return context.respond(RestoreTopicResponse(refusal))
         }
         let respond: Respond = context.respondLater()
-        let audit = context.access.changeAuditor(context.request.key, request: context.request.number)
+        let auditor = context.auditor
         service.callWorker { worker, reply in
             worker.topicRestores.prepare(request, isDryRun: isDryRun, completion: reply)
         } completion: { (result: Result<TopicRestores.Preparation, RemoteError>?) in
             switch result {
             case .success(.planned(let plan, let pin)):
-                service.controllerChannel.decide { controller, generator in
+                service.controllerChannel.decide(auditor: auditor) { controller, generator in
                     controller.beginRestore(plan, pin: pin, using: &generator)
-                } completion: { response, change in
-                    audit({ change.auditTexts }, change.isConfirmed)
+                } completion: { response, _ in
                     respond(
                         response
                             ?? RestoreTopicResponse(ControllerError(.kafkaStorageError, "The change cannot be stored."))
