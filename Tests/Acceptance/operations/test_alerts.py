@@ -40,6 +40,7 @@ SYMPTOM = 'martlet_broker_symptom_seconds{instance="a",broker="3",symptom="unres
 SICK = {"broker": "3", "symptom": "unresponsive"}
 CERTIFICATE = 'martlet_certificate_end_timestamp_seconds{kind="own"}'
 WAITING = 'martlet_mirror_partitions{mirror="m",state="waiting"}'
+DOUBT_AT_A, DOUBT_AT_B = (f'martlet_partitions_elected_in_doubt{{instance="{name}"}}' for name in "ab")
 DAY = 86_400
 # The stories of alerts that show their value use this one.
 VALUE = "0.8"
@@ -157,6 +158,8 @@ STORIES = {
         20,
         {},
     ),
+    "two brokers are elected in doubt": ("PartitionsElectedInDoubt", {DOUBT_AT_A: "0x4 3", DOUBT_AT_B: "0x4 1"}, 5, {}),
+    "the absent replicas are in sync again": ("PartitionsElectedInDoubt", {DOUBT_AT_A: "0x4 3 0"}, 6, None),
     "too few replicas are in sync": (
         "PartitionsBelowMinimum",
         {"kafka_server_replicamanager_underminisrpartitioncount": "0x5 2x10"},

@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: 'partitions that nobody leads'
           runbook_url: 'https://martlet.example/runbooks#partitionsoffline'
+      - alert: PartitionsElectedInDoubt
+        expr: 'sum(martlet_partitions_elected_in_doubt) > 0'
+        for: 0s
+        labels: {severity: page}
+        annotations:
+          summary: 'leaders were elected while other replicas were away, and may lack acknowledged records: martlet doctor says more'
+          runbook_url: 'https://martlet.example/runbooks#partitionselectedindoubt'
       - alert: PartitionsBelowMinimum
         expr: 'kafka_server_replicamanager_underminisrpartitioncount > 0'
         for: 1m
