@@ -6,12 +6,22 @@ import statistics
 # The first third of a shorter run ends before the logs have reached their sizes.
 SHORTEST_JUDGED_MINUTES = 30
 # What grows steadily from zero has a ratio of 1.67.
-DEFAULT_LIMIT = 1.3
+DEFAULT_LIMIT = 1.1
 LIMITS = {
     "resident memory (MiB)": 1.05,
     "open files": 1.05,
     # It is about 27 MiB, of which the allocator may keep 4 MiB that are free (FreedMemory.slack).
     "anonymous memory (MiB)": 1.15,
+    # These rise and fall with the collections in the bucket.
+    "objects": 1.15,
+    "bucket (MiB)": 1.15,
+    # It is about 10 MiB, and has been seen to take a single step of 1 MiB.
+    "disk (MiB)": 1.2,
+    # Single samples differ from the mean by a fifth, and a third of the shortest run has only 54 of them.
+    "budgeted state (KiB)": 1.2,
+    "etcd's used space (KiB)": 1.2,
+    # Single samples differ by half, because of the metadata log. The keys outside the log have their own measure.
+    "etcd's keys": 1.3,
     # It keeps the largest size that etcd has ever used.
     "etcd's file (KiB)": math.inf,
     # These depend on what else the machine does.

@@ -16,6 +16,8 @@ from testkit.object_stores import BUCKET
 from testkit.waiting import wait_for_value
 
 MIB = 1 << 20
+# Dozens of these keys come and go between two snapshots, which would hide a slow leak among the few others.
+KEY_OF_METADATA_LOG = re.compile(r"/martlet/[^/]+/(log|body|snapshot)/")
 
 
 def read_metrics(broker):
@@ -102,10 +104,12 @@ class Sampler:
 
     def _etcd(self):
         status = self.cluster.etcd.status()
+        keys = self.cluster.etcd.keys()
         return {
             "etcd's file (KiB)": int(status["dbSize"]) / 1024,
             "etcd's used space (KiB)": int(status["dbSizeInUse"]) / 1024,
-            "etcd's keys": len(self.cluster.etcd.keys()),
+            "etcd's keys": len(keys),
+            "etcd's keys outside the log": sum(not KEY_OF_METADATA_LOG.match(key) for key in keys),
         }
 
     def _bucket(self):
