@@ -28,7 +28,7 @@ extension AclDeclaration {
             let ofResource: [AclBinding]
             do throws(InvalidGrant) {
                 ofResource = try AclBinding.rules(permission, to: principal, roles: roles, on: resource, host: host)
-                    .map(\.portable)
+                    .map { presence == .present ? $0.portable : $0 }
             } catch {
                 throw fields.error(at: key, error.description)
             }

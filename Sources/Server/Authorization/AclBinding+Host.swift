@@ -13,8 +13,15 @@ extension AclBinding {
         return !address.isUnspecified && address.hostSpellings.contains(host.text)
     }
 
+    /// Whether this is a denial whose host matches no client. It is no spelling of a denial that works. Otherwise:
+    ///
+    /// 1. Another tool stores a denial for `::ffff:10.0.0.7`, which never matches.
+    /// 2. An operator adds one for `10.0.0.7`, and removes the first.
+    /// 3. Both are gone, and the client has access.
+    public var deniesNoHost: Bool { permission == .deny && !hasMatchableHost }
+
     /// Equal for all rules that differ only in how they spell one address or subnet.
-    public var canonical: AclBinding { with(host: canonicalHost(host.text)) }
+    public var canonical: AclBinding { deniesNoHost ? self : with(host: canonicalHost(host.text)) }
 
     /// The rule as Martlet's tools store it. An address has Java's spelling, which is the only one that Kafka matches.
     public var portable: AclBinding { with(host: SocketAddress(host.text, port: 0)?.hostSpellings.last ?? host.text) }

@@ -77,14 +77,11 @@ public struct AclAdmin {
         request.asksForOrigins = true
         let described = orFail(completion) { (response: DescribeAclsResponse) in
             let stored = response.rulesWithOrigins.map { RevokedRule(rule: $0.rule, wasMirrored: !$0.origins.isEmpty) }
-            // Whoever has replaced a denial for `::ffff:10.0.0.7` by one that works must not lose that with the old one.
-            // That holds for a command that is repeated after a lost response, too.
-            if named.permission == .deny, !named.hasMatchableHost {
-                return completion(.success(stored.filter { $0.rule == named }))
-            }
+            let spellings = stored.filter { $0.rule.canonical == named.canonical }
+            guard !named.deniesNoHost else { return completion(.success(spellings)) }
             // The broker may not describe a rule yet that was added a moment ago.
             let recent = RevokedRule(rule: named.portable, wasMirrored: false)
-            completion(.success(stored.filter { $0.rule.canonical == named.canonical } + [recent]))
+            completion(.success(spellings + [recent]))
         }
         describe(request, at: .controller, completion: described)
     }
