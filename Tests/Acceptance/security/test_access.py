@@ -110,8 +110,8 @@ def test_declaring_a_denial_that_never_matched_as_absent_keeps_its_replacement(b
     denial = {"principal": "bob", "permission": "deny", "role": "reader", "topics": "t", "host": "::ffff:10.0.0.7"}
     text = json.dumps({"acls": [denial | {"state": "absent"}]})
     assert run(broker, "apply - --allow deletion", stdin=text).returncode == 0
-    assert "nothing is removed" in run(broker, "apply - --allow deletion", stdin=text).stderr
     assert json.loads(call(broker, "acl list bob --json"))["host"] == "10.0.0.7"
+    assert "nothing is removed" in run(broker, "apply - --allow deletion", stdin=text).stderr
 
 
 def test_a_denial_of_nobody_is_refused_or_warned_of(broker):
