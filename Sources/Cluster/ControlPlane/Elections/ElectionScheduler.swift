@@ -110,7 +110,7 @@ final class ElectionScheduler {
             guard case .electing = state else { return }
             controllerChannel.decide { controller, _ in
                 controller.electByComparison(batch, logs: logs, overdue: overdue)
-            } completion: { [self] waiting, _ in
+            } completion: { [self] waiting in
                 beginWaits(of: waiting ?? [])
                 elect(partitions.dropFirst(batch.count), overdue: overdue)
             }

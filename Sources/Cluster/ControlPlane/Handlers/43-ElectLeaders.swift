@@ -27,7 +27,7 @@ enum ElectLeadersHandler {
         service.collectLogs(of: body.partitionsToCompare(in: context.shard.view.image)) { logs in
             channel.decide(within: nil, auditor: auditor) { controller, _, _ in
                 controller.electLeaders(body, logs: logs)
-            } completion: { response, _ in
+            } completion: { response in
                 respond(response)
             }
         }

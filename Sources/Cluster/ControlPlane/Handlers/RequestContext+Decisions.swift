@@ -40,7 +40,7 @@ extension RequestContext {
         session.beginBusy()
         let auditor = auditor
         auditor.announce(otherChanges) { [channel = shard.controllerChannel] in
-            channel.decide(within: limit, auditor: auditor, decision) { response, _ in
+            channel.decide(within: limit, auditor: auditor, decision) { response in
                 var response = response
                 amend(&response)
                 var throttle = Throttle()

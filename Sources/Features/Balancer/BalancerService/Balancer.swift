@@ -180,7 +180,7 @@ final class Balancer {
         }
         controllerChannel.decide { [planned = evaluation.image] controller, _ in
             controller.reassign(reassignments, plannedFrom: planned)
-        } completion: { [self] (begun: [PlannedReassignment]?, _) in
+        } completion: { [self] (begun: [PlannedReassignment]?) in
             isActing = false
             let partitions = Set((begun ?? []).map(\.partition))
             logMoves(moves.filter { partitions.contains($0.partition) })

@@ -164,7 +164,7 @@ package final class ConsoleAPIService: ShardService {
         guard signer == nil else { return completion() }
         shard.controllerChannel.decide { controller, random in
             controller.createSecret(using: &random)
-        } completion: { (_: Void?, _) in
+        } completion: { (_: Void?) in
             completion()
         }
     }

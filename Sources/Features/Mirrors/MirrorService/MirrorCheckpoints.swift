@@ -93,7 +93,7 @@ final class MirrorCheckpoints {
         isStoringGuarantees = true
         controllerChannel.decide { controller, _ in
             controller.note(updates)
-        } completion: { [self] _, _ in
+        } completion: { [self] _ in
             isStoringGuarantees = false
         }
     }
@@ -120,7 +120,7 @@ final class MirrorCheckpoints {
         pending = []
         controllerChannel.decide { controller, _ in
             controller.note(updates)
-        } completion: { _, _ in
+        } completion: { _ in
             for partition in partitions { partition.isChanging = false }
         }
     }

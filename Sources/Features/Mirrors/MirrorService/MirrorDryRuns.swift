@@ -33,7 +33,7 @@ final class MirrorDryRuns {
         supervisor.manager.controllerChannel.decide { [creation] controller, _ in
             // The decision's records are dropped, so nothing is created.
             ControllerResult(reply: controller.changeMirror(creation).reply)
-        } completion: { [weak self] reply, _ in
+        } completion: { [weak self] reply in
             guard let self, !supervisor.manager.hasEnded else { return }
             if let reply, let refusal = reply {
                 let status = MirrorStatus(problem: refusal.message ?? "\(refusal.code)")

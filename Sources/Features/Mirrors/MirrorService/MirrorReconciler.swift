@@ -175,7 +175,7 @@ final class MirrorReconciler {
         let pause = MirrorCommand(name, becomes: .paused)
         manager.controllerChannel.decide { controller, _ in
             controller.changeMirror(pause)
-        } completion: { _, _ in
+        } completion: { _ in
             // The changed settings end this reconciler. If they were not stored, the next round tries again.
         }
     }
@@ -351,7 +351,7 @@ final class MirrorReconciler {
         let auditor = manager.auditor(ofMirror: name, source: settings.source)
         manager.controllerChannel.decide(auditor: auditor) { [name, survey = round.survey] controller, random in
             controller.align(mirror: name, with: survey, refusedGrowth: refusedGrowth, using: &random)
-        } completion: { [self] report, _ in
+        } completion: { [self] report in
             guard !hasEnded else { return }
             guard let report else {
                 finish(round, problem: "the metadata of this cluster cannot be changed")
@@ -371,7 +371,7 @@ final class MirrorReconciler {
     private func predictAlignment(_ round: Round) {
         manager.controllerChannel.decide { [name, settings, survey = round.survey] controller, random in
             ControllerResult(reply: controller.dryRun(mirror: name, settings, with: survey, using: &random))
-        } completion: { [self] predicted, _ in
+        } completion: { [self] predicted in
             guard !hasEnded else { return }
             guard let predicted else {
                 finish(round, problem: "the metadata of this cluster cannot be changed")

@@ -178,7 +178,7 @@ final class SchemaMirror {
         guard dryRun == nil, !isStored else { return completion(passed) }
         manager.controllerChannel.decide { [name] controller, _ in
             controller.note(schemaOrigins: origins, of: name)
-        } completion: { [self] reply, _ in
+        } completion: { [self] reply in
             guard !hasEnded else { return }
             completion(reply == nil ? .failed("the metadata cannot be changed") : passed)
         }
@@ -203,7 +203,7 @@ final class SchemaMirror {
             }
             manager.controllerChannel.decide { controller, _ in
                 controller.changeMirror(choice)
-            } completion: { refusal, _ in
+            } completion: { refusal in
                 // After a success nobody sees this problem: the changed settings have ended this reconciler, and its
                 // successor writes the schemas.
                 let reason = refusal??.message ?? "the metadata cannot be changed"

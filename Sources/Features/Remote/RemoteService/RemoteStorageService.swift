@@ -108,7 +108,7 @@ package final class RemoteStorageService: ShardService {
     private func reportFinalEnds() {
         let ends = exchange(&finalEnds, with: [])
         guard !ends.isEmpty else { return }
-        controllerChannel.decide({ controller, _ in controller.noteFinalEnds(ends) }, completion: { _, _ in })
+        controllerChannel.decide({ controller, _ in controller.noteFinalEnds(ends) }, completion: { _ in })
     }
 
     private func sendMetadataToWorker() {

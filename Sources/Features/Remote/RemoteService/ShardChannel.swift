@@ -47,7 +47,7 @@ extension ShardChannel: MetadataChannel {
             { service, reply in
                 guard !service.hasEnded else { return reply(nil) }
                 service.controllerChannel.decide(
-                    { controller, _ in decision(controller) }, completion: { value, _ in reply(value) })
+                    { controller, _ in decision(controller) }, completion: { value in reply(value) })
             }, completion: completion)
     }
 }

@@ -179,7 +179,7 @@ final class ReassignmentVerifier {
                 controller.completeVerifiedReassignment(of: $0.key, partitionEpoch: $0.epoch).records
             }
             return ControllerResult(records: records, reply: ())
-        } completion: { [self] (_: Void?, _) in
+        } completion: { [self] (_: Void?) in
             replicas.loop.schedule(after: Self.shortPause) { [self] in
                 isCompleting = false
                 completeVerified()

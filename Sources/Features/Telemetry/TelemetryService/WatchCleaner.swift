@@ -48,7 +48,7 @@ final class WatchCleaner {
         let request = IncrementalAlterConfigsRequest(resources: ended.map(\.removal))
         controllerChannel.decide(within: nil) { controller, _, _ in
             controller.incrementalAlterConfigs(request, loggers: { _ in })
-        } completion: { _, _ in
+        } completion: { _ in
             completion()
         }
     }

@@ -44,7 +44,7 @@ package final class ControllerChannel {
         _ decision:
             @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator, (Int) -> Bool) ->
             ControllerResult<Response>,
-        completion: @escaping (Response, ProposedChange) -> Void
+        completion: @escaping (Response) -> Void
     ) {
         let decided = expectDecision(auditor: auditor, completion: completion)
         control?.post(
@@ -60,7 +60,7 @@ package final class ControllerChannel {
     package func decide<Reply>(
         auditor: ChangeAuditor? = nil,
         _ decision: @escaping @Sendable (Controller, inout ProcessRandomNumberGenerator) -> ControllerResult<Reply>,
-        completion: @escaping (Reply?, ProposedChange) -> Void
+        completion: @escaping (Reply?) -> Void
     ) {
         let decided = expectDecision(auditor: auditor, completion: completion)
         control?.post(
@@ -71,11 +71,11 @@ package final class ControllerChannel {
 
     /// Returns the callback for the control plane, which has the outcome audited and passed to `completion`.
     private func expectDecision<Value: Sendable>(
-        auditor: ChangeAuditor?, completion: @escaping (Value, ProposedChange) -> Void
+        auditor: ChangeAuditor?, completion: @escaping (Value) -> Void
     ) -> @Sendable ((Value, ProposedChange)) -> Void {
         loop.expect { (value: Value, change: ProposedChange) in
             auditor?.report(change.auditTexts, isConfirmed: change.isConfirmed)
-            completion(value, change)
+            completion(value)
         }
     }
 

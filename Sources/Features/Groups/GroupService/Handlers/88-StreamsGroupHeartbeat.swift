@@ -48,7 +48,7 @@ enum StreamsGroupHeartbeatHandler {
         context.shard.controllerChannel.decide(within: limit, auditor: context.auditor) {
             [request] controller, random, permits in
             controller.createTopics(request, using: &random, permits: permits)
-        } completion: { response, _ in
+        } completion: { response in
             let failed = response.topics.filter {
                 ![.none, .topicAlreadyExists].contains($0.errorCode)
             }

@@ -66,7 +66,7 @@ enum ManageMirrorsHandler {
         let respond: (ManageMirrorsResponse) -> Void = context.respondLater()
         context.shard.controllerChannel.decide(auditor: context.auditor) { controller, _ in
             controller.changeMirror(command)
-        } completion: { reply, _ in
+        } completion: { reply in
             if let reply {
                 respond(ManageMirrorsResponse(reply))
             } else {

@@ -124,7 +124,7 @@ enum ManageBackupHandler {
         let respond: Respond = context.respondLater()
         context.shard.controllerChannel.decide(auditor: context.auditor) { controller, _ in
             decision(controller)
-        } completion: { [shard = context.shard] reply, _ in
+        } completion: { [shard = context.shard] reply in
             switch reply {
             case .some(nil): respond(status(shard, service: service, problems: []))
             case .some(let refusal): respond(ManageBackupResponse(refusal))

@@ -44,7 +44,7 @@ enum RestoreTopicHandler {
             case .success(.planned(let plan, let pin)):
                 service.controllerChannel.decide(auditor: auditor) { controller, generator in
                     controller.beginRestore(plan, pin: pin, using: &generator)
-                } completion: { response, _ in
+                } completion: { response in
                     respond(
                         response
                             ?? RestoreTopicResponse(ControllerError(.kafkaStorageError, "The change cannot be stored."))
