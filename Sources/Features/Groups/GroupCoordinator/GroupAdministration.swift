@@ -33,7 +33,7 @@ struct GroupAdministration {
         guard let group = store.groups[name] else {
             return effects.reply(token, .deleteGroup(.groupIdNotFound))
         }
-        let hasLockedKeys = ShareStateManager(store: store, group: name).hasLockedKeys(at: effects.now.expiry)
+        let hasLockedKeys = ShareStateManager(store: store, group: name).hasLockedKeys(at: effects.now)
         guard group.isEmpty, !hasLockedKeys else { return effects.reply(token, .deleteGroup(.nonEmptyGroup)) }
         for (topic, partition) in store.offsets.partitions(of: name) {
             offsets.deleteOffset(groupID: name, topic: topic, partition: partition, effects: &effects)

@@ -76,7 +76,7 @@ struct ShareStateManager {
             case .alter(let resets):
                 if resets.isEmpty, store.groups[group] == nil { return [:] }
                 createGroupIfMissing(&effects)
-                try checkIsUnused(at: effects.now.expiry)
+                try checkIsUnused(at: effects.now)
                 return alter(resets, effects: &effects)
             case .start(let resets):
                 if resets.isEmpty { return [:] }
@@ -85,7 +85,7 @@ struct ShareStateManager {
                 let started = statesWithAddedPartitions
                 return alter(resets.filter { started[$0.partition] == nil }, effects: &effects)
             case .delete(let topics):
-                try checkIsUnused(at: effects.now.expiry)
+                try checkIsUnused(at: effects.now)
                 return delete(topics, effects: &effects)
             }
         }
@@ -109,7 +109,7 @@ struct ShareStateManager {
         guard store.groups[group]?.kind == .share else { throw store.absence(of: group, as: .share) }
     }
 
-    private func checkIsUnused(at now: WallTime) throws(MemberRefusal) {
+    private func checkIsUnused(at now: CoordinatorTime) throws(MemberRefusal) {
         try checkGroup()
         guard store.groups[group]?.isEmpty == true else {
             throw MemberRefusal(code: .nonEmptyGroup, message: "The group is not empty.")
@@ -126,10 +126,10 @@ struct ShareStateManager {
     /// 3. A second worker gets a job of that key at once.
     ///
     /// A time of writing that lies far ahead is from a wrong clock, and must not keep the group in use until then.
-    func hasLockedKeys(at now: WallTime) -> Bool {
+    func hasLockedKeys(at now: CoordinatorTime) -> Bool {
         states.values.contains { state in
-            let aheadMs = WallTime(timestamp: state.writeTimestamp).ageMs(of: now.timestamp)
-            return now.ageMs(of: state.writeTimestamp) < state.keyLockMs && aheadMs < state.keyLockMs
+            let aheadMs = WallTime(timestamp: state.writeTimestamp).ageMs(of: now.wall.timestamp)
+            return now.expiry.ageMs(of: state.writeTimestamp) < state.keyLockMs && aheadMs < state.keyLockMs
         }
     }
 
