@@ -63,7 +63,8 @@ enum DescribeQuorumHandler {
         row.highWatermark = position.offset + 1
         var voter = replica(id: controller, version: version, context: context)
         voter.logEndOffset = row.highWatermark
-        voter.lastFetchTimestamp = context.shard.loop.wallTime.timestamp
+        // The doctor finds a wrong clock by this time, so it is not corrected.
+        voter.lastFetchTimestamp = context.shard.loop.clockReading.system.timestamp
         voter.lastCaughtUpTimestamp = voter.lastFetchTimestamp
         row.currentVoters = [voter]
         guard context.image.isShared else { return row }
