@@ -57,11 +57,8 @@ extension ClusterDirectory {
         var silentHosts: [String] = []
         for host in Set(etcdHosts + inventory.replacedEtcdHosts).sorted() {
             let endpoint = HostPort(host: host, port: ClusterInventory.Machine.etcdClientPort)
-            if etcd.responds(atURL: "https://\(endpoint)") {
-                try etcd.only(endpoint).checkThatNoBrokerUsesIt()
-            } else {
-                silentHosts.append(host)
-            }
+            let hasResponded = try etcd.only(endpoint).checkThatNoBrokerUsesIt()
+            if !hasResponded { silentHosts.append(host) }
         }
         if silentHosts.count > etcdHosts.count / 2 { try confirmStopped(silentHosts) }
         inventory.wasEtcdReset = true

@@ -39,8 +39,14 @@ package struct EtcdAdmin {
 
     /// - Throws: if etcd has a majority and the cluster, and brokers hold leases there. Also if it has a leader and cannot
     ///   be read: an etcd that is too slow for this command, or refuses it, may still serve brokers.
-    func checkThatNoBrokerUsesIt() throws {
-        guard isAccessible || hasLeader, try isUsedByBrokers() else { return }
+    /// - Returns: false if no endpoint responds, so that nothing could be checked.
+    @discardableResult
+    func checkThatNoBrokerUsesIt() throws -> Bool {
+        let statuses = settings.address.endpoints.compactMap { try? only($0).post("maintenance/status", [:]) }
+        guard !statuses.isEmpty else { return false }
+        let hasLeader = statuses.contains { $0["leader"] != nil }
+        // A read waits for an election that is under way.
+        guard hasLeader || isAccessible, try isUsedByBrokers() else { return true }
         throw SetupError(
             "etcd has a majority, and brokers use it, so it is not reset. 'martlet machine install' replaces a single member, "
                 + "and 'martlet cluster finish' takes back an earlier reset")
@@ -70,12 +76,6 @@ package struct EtcdAdmin {
                 gateway.listMembers(completion: completion)
             }
         }
-    }
-
-    /// A member's status leaves the leader out if it knows none.
-    private var hasLeader: Bool {
-        let statuses = settings.address.endpoints.compactMap { try? only($0).post("maintenance/status", [:]) }
-        return statuses.contains { $0["leader"] != nil }
     }
 
     func responds(atURL url: String) -> Bool {

@@ -12,10 +12,10 @@ import Testing
     /// Debian's etcd tells its status without a login. A later version refuses that, and so counts as silent.
     @Test func anEtcdWithALeaderThatCannotBeReadMayBeInUse() throws {
         let server = try EtcdServer(EtcdServer.programs[0])
-        try admin(of: server).checkThatNoBrokerUsesIt()
+        #expect(try admin(of: server).checkThatNoBrokerUsesIt())
         try server.requireLogin()
         #expect(throws: SetupError.self) { try admin(of: server).checkThatNoBrokerUsesIt() }
         server.stop()
-        try admin(of: server).checkThatNoBrokerUsesIt()
+        #expect(try !admin(of: server).checkThatNoBrokerUsesIt())
     }
 }
