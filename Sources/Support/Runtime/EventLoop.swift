@@ -126,7 +126,8 @@ public final class EventLoop {
 
     // MARK: - Time
 
-    private var jumpDetector: ClockJumpDetector
+    /// A loop that starts late takes over that of a running loop, so that it knows of earlier jumps.
+    public var jumpDetector: ClockJumpDetector
     /// Set on each loop of a broker.
     public var referenceClock: ReferenceClock?
 
@@ -142,6 +143,10 @@ public final class EventLoop {
 
     /// The time for deciding what is old enough to be deleted: see `ClockReading`.
     public var expiryTime: WallTime { clockReading.earliest }
+
+    /// The time for tokens, signatures and due times, which are compared with the clocks of other programs.
+    /// A correction of the clock counts here at once.
+    public var systemTime: WallTime { clockReading.system }
 
     /// The time for everything else.
     public var wallTime: WallTime { clockReading.latest }

@@ -1,12 +1,13 @@
-"""Brokers of a cluster have wrong clocks."""
+"""Brokers have wrong clocks."""
 
 import json
 import time
 
 import pytest
 
+from testkit import clients, http_api
 from testkit.brokers import StartFailed
-from testkit.cli import martlet
+from testkit.cli import call, martlet
 from testkit.clocks import AdjustableClock, shifted_clock
 from testkit.clusters import Cluster
 from testkit.waiting import wait_until
@@ -21,15 +22,6 @@ def start_with(broker, environment):
 
 def start_with_clock(broker, shift):
     start_with(broker, shifted_clock(shift))
-
-
-def restart_with_adjustable_clock(cluster, brokers, folder):
-    clock = AdjustableClock(folder / "clock")
-    for broker in brokers:
-        assert broker.stop() == 0
-        start_with(broker, clock.environment)
-    cluster.heal()
-    return clock
 
 
 def test_a_broker_does_not_start_until_its_clock_is_corrected(tmp_path):
@@ -80,25 +72,31 @@ def test_a_broker_that_starts_in_the_future_deletes_nothing_early(tmp_path):
 def test_two_clocks_that_have_jumped_keep_no_correct_broker_out(tmp_path):
     with Cluster(tmp_path, {}) as cluster:
         *wrong, correct = cluster.brokers
-        clock = restart_with_adjustable_clock(cluster, wrong, tmp_path)
+        clock = AdjustableClock(tmp_path / "clock")
+        for broker in wrong:
+            assert broker.stop() == 0
+            start_with(broker, clock.environment)
+        cluster.heal()
         clock.shift("+30d")
         wait_until(lambda: all("jumped forward" in broker.log_text() for broker in wrong))
         assert correct.stop() == 0
         correct.start()
 
 
-def test_what_is_stored_while_the_clocks_are_set_back_does_not_expire_early(tmp_path):
-    with Cluster(tmp_path, {"offsets.retention.check.interval.ms": 100}) as cluster:
-        cluster.call("topic", "create", "stamped", "--partitions", "1")
-        cluster.call("config", "set", "--topic", "stamped", "message.timestamp.type=LogAppendTime")
-        clock = restart_with_adjustable_clock(cluster, cluster.brokers, tmp_path)
-        clock.shift("-30d")
-        wait_until(lambda: all("jumped back" in broker.log_text() for broker in cluster.brokers))
-        martlet("produce", "stamped", broker=cluster, input="record\n", status=0)
-        read = ["consume", "stamped", "--group", "readers", "--from", "beginning", "--until-end", "--json"]
-        record = json.loads(cluster.call(*read))
+def test_what_is_stored_while_the_clock_is_set_back_does_not_expire_early(make_broker, tmp_path):
+    clock = AdjustableClock(tmp_path / "clock")
+    broker = make_broker(settings=http_api.SETTINGS | {"offsets.retention.check.interval.ms": 100})
+    start_with(broker, clock.environment)
+    clients.create_topic(broker, "stamped", **{"message.timestamp.type": "LogAppendTime"})
+    clock.shift("-30d")
+    wait_until(lambda: "jumped back" in broker.log_text())
+    martlet("produce", "stamped", broker=broker, input="record\n", status=0)
+    read = ["consume", "stamped", "--group", "readers", "--from", "beginning", "--until-end", "--json"]
+    record = json.loads(call(broker, *read))
+    # The thread of this request starts after the jump.
+    assert len(http_api.Api(broker).get("/topics/stamped/records")["records"]) == 1
 
-        clock.shift("+0d")
-        wait_until(lambda: all("believed again" in broker.log_text() for broker in cluster.brokers))
-        assert cluster.call(*read) == ""
-        assert record["timestamp"] / 1000 > time.time() - 86_400
+    clock.shift("+0d")
+    wait_until(lambda: "believed again" in broker.log_text())
+    assert record["timestamp"] / 1000 > time.time() - 86_400
+    assert call(broker, *read) == ""

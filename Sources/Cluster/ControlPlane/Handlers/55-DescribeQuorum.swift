@@ -64,7 +64,7 @@ enum DescribeQuorumHandler {
         var voter = replica(id: controller, version: version, context: context)
         voter.logEndOffset = row.highWatermark
         // The doctor finds a wrong clock by this time, so it is not corrected.
-        voter.lastFetchTimestamp = context.shard.loop.clockReading.system.timestamp
+        voter.lastFetchTimestamp = context.shard.loop.systemTime.timestamp
         voter.lastCaughtUpTimestamp = voter.lastFetchTimestamp
         row.currentVoters = [voter]
         guard context.image.isShared else { return row }

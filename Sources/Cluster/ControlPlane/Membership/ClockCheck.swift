@@ -58,7 +58,7 @@ struct ClockCheck {
         guard readings.count >= Self.minimumReadings, let earliest = readings.min(), let latest = readings.max(),
             latest - earliest <= Self.maximumSpread
         else { return nil }
-        let own = loop.clockReading.system
+        let own = loop.systemTime
         let difference = max(own, latest) - min(own, latest)
         guard difference > Self.tolerance else { return nil }
         let minutes = difference.milliseconds / 60_000

@@ -261,7 +261,8 @@ package final class ConsoleAPIService: ShardService {
     private func worker(for role: ConsoleWorker.Role) throws -> Worker {
         if let running = workers[role] { return running }
         let (handle, mailbox) = try ConsoleWorker.start(
-            role, context: shard.view.context, connectionLimit: connectionLimit, manager: peers.sender(0))
+            role, context: shard.view.context, jumpDetector: shard.loop.jumpDetector, connectionLimit: connectionLimit,
+            manager: peers.sender(0))
         shard.loop.onEnd {
             handle.stop()
             handle.join()

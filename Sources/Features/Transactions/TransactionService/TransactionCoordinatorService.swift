@@ -142,7 +142,7 @@ package final class TransactionCoordinatorService: ShardService {
 
     private func report() -> TransactionsReport {
         var report = TransactionsReport(counts: host.counts, staleRequests: staleRequests)
-        report.add(host.coordinators.running.values.compactMap(\.machine?.transactions), at: loop.expiryTime)
+        report.add(host.coordinators.running.values.compactMap(\.machine?.transactions), at: loop.wallTime)
         report.add(watch.measure(), maximumTimeout: host.rules.maximumTimeout)
         return report
     }

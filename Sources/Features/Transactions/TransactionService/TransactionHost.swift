@@ -139,6 +139,6 @@ final class TransactionHost {
 
     private func listHere(_ filter: TransactionFilter) -> [ListTransactionsResponse.TransactionState]? {
         guard let machines = coordinators.machines else { return nil }
-        return machines.flatMap { filter.rows(of: $0.transactions, at: loop.expiryTime) }
+        return machines.flatMap { filter.rows(of: $0.transactions, at: loop.wallTime) }
     }
 }

@@ -62,7 +62,8 @@ package final class HTTPAuthenticator {
         }
         check(credentials, in: logins.settings.commonRealm, from: peer) { [self] outcome in
             if case .accepted(let accepted) = outcome {
-                let leftMs = min((accepted.expiryMs ?? .max) - loop.wallTime.timestamp, Self.rememberedFor.milliseconds)
+                let validMs = (accepted.expiryMs ?? .max) - loop.systemTime.timestamp
+                let leftMs = min(validMs, Self.rememberedFor.milliseconds)
                 if remembered.count >= Self.maximumRemembered { remembered = [:] }
                 remembered[key] = (accepted, loop.now + .milliseconds(leftMs))
             }

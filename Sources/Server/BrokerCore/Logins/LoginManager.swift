@@ -128,6 +128,6 @@ package final class LoginManager {
     private func authority(_ realm: SaslSettings.Realm, keys: JSONWebKeySet) -> LoginAuthority {
         LoginAuthority(
             accounts: view.image.accounts, realm: realm, tokenKey: settings.delegationTokens.secretKey,
-            signingKeys: keys, kerberosAuthorities: view.context.kerberos, now: loop.wallTime)
+            signingKeys: keys, kerberosAuthorities: view.context.kerberos, now: loop.systemTime)
     }
 }

@@ -202,7 +202,7 @@ final class SaslAuthenticator: RequestServer {
     private func lifetimeMs(of mechanism: SaslMechanism, expiryMs: Int64?, loop: EventLoop) -> Int64? {
         var limits: [Int64] = []
         if let configured = settings.loginLifetimeMs[mechanism] { limits.append(configured) }
-        if let expiryMs { limits.append(expiryMs - loop.wallTime.timestamp) }
+        if let expiryMs { limits.append(expiryMs - loop.systemTime.timestamp) }
         guard let shortest = limits.min() else { return nil }
         // In the response, 0 means that the login does not expire.
         return min(max(shortest, 1), Self.longestLifetimeMs)

@@ -46,7 +46,7 @@ public final class S3Store: ObjectStore {
         self.bucket = bucket
         self.transport = transport
         credentialSource = source
-        credentials = CredentialCache(now: { eventLoop.wallTime }, fetch: fetcher.fetch)
+        credentials = CredentialCache(now: { eventLoop.systemTime }, fetch: fetcher.fetch)
     }
 
     /// Only the response to an upload shows whether the server encrypts, and by then it has the bytes. So an empty object
@@ -136,7 +136,7 @@ public final class S3Store: ObjectStore {
 
     private func sign(_ request: SignatureV4.Request, body: [UInt8]?, with key: AWSCredentials) -> HTTPClientRequest {
         let signature = SignatureV4(
-            credentials: key, region: bucket.region, time: transport.eventLoop.wallTime.timestamp)
+            credentials: key, region: bucket.region, time: transport.eventLoop.systemTime.timestamp)
         var signed = transport.remoteRequest(url: bucket.url(of: request), body: body)
         signed.method = request.method
         // If the first copy of an upload were stored and the second refused, the caller would believe that nothing exists.

@@ -41,13 +41,16 @@ final class ConsoleWorker {
     private var unreportedTimes: [Principal: Interval] = [:]
 
     static func start(
-        _ role: Role, context: BrokerContext, connectionLimit: Int, manager: @escaping Peers<ConsoleAPIService>.Sender
+        _ role: Role, context: BrokerContext, jumpDetector: ClockJumpDetector, connectionLimit: Int,
+        manager: @escaping Peers<ConsoleAPIService>.Sender
     ) throws -> (EventLoopHandle, Mailbox<Job>) {
         var options = EventLoopOptions()
         options.keptInputBytes = 8 << 20
         options.memory = MemoryBudget(limit: 128 << 20)
         return try EventLoop.start(name: role.rawValue, options: options, receiving: Job.self) { loop, inbox in
             if role == .reading { ProcessSetup.lowerThreadPriority() }
+            loop.jumpDetector = jumpDetector
+            loop.referenceClock = context.status.health.referenceClock
             let worker = ConsoleWorker(loop: loop, context: context, connectionLimit: connectionLimit, manager: manager)
             inbox.open(worker.serve)
         }
@@ -62,7 +65,6 @@ final class ConsoleWorker {
         self.connectionLimit = connectionLimit
         self.manager = manager
         sockets = SocketClientLoop(loop, context: context)
-        loop.referenceClock = context.status.health.referenceClock
         loop.repeat(every: .seconds(1)) { [self] in
             for pool in pools.values { pool.expire() }
         }

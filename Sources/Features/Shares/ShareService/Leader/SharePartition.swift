@@ -71,7 +71,7 @@ final class SharePartition: PartitionSubscriber {
 
     /// Adjacent ranges merge only if their locks or pauses end at the same time, so a finer clock would leave more ranges.
     var now: MonotonicTime { environment.loop.now.startOfMillisecond }
-    var wall: WallTime { environment.loop.wallTime }
+    var wall: WallTime { environment.loop.systemTime }
     var isClosed: Bool { storage.state == .closed }
     var hasMembers: Bool { !contenders.isEmpty }
     var hasWaitingFetches: Bool { !contenders.waitingFetches.isEmpty }
