@@ -64,6 +64,8 @@ public struct TombstoneTracker {
             return TombstoneGuarantee(offset: 0, timestamp: now.timestamp, retentionMs: retentionMs)
         }
         guard let stored, let reached = recent.last(where: { $0.offset <= highWatermark }) else { return nil }
+        // An operator raises the retention just before an outage. With the old one, the mirror would halt after it.
+        if reached.retentionMs > stored.retentionMs, reached.timestamp >= stored.timestamp { return reached }
         let renewalMs = max(spacingMs(after: stored), Self.shortestRenewalMs)
         return stored.distanceMs(to: reached.timestamp) >= renewalMs ? reached : nil
     }

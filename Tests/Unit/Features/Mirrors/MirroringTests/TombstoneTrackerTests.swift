@@ -59,6 +59,16 @@ struct TombstoneTrackerTests {
         #expect(tracker.firstGuaranteedOffset(now: time(minute: 9)) == .max)
     }
 
+    @Test func aRaisedRetentionIsStoredAtOnce() {
+        var tracker = begunTracker()
+        let now = time(minute: 1)
+        tracker.retentionMs = 1_000 * minuteMs
+        tracker.sourceResponded(end: 10, at: .init(start: 0, end: 10), sentAt: now)
+        tracker.stored = tracker.guaranteeToStore(highWatermark: 10, now: now)
+        #expect(tracker.stored?.retentionMs == tracker.retentionMs)
+        #expect(tracker.guaranteeToStore(highWatermark: 10, now: now) == nil)
+    }
+
     @Test func aGuaranteeFromTheFarFutureDoesNotCount() {
         #expect(begunTracker().firstGuaranteedOffset(now: time(minute: -1)) == 0)
         #expect(begunTracker().firstGuaranteedOffset(now: .distantPast) == .max)
