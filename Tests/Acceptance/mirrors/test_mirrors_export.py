@@ -206,6 +206,52 @@ def test_a_compacted_topic_with_more_ranges_than_a_page(export, kafka):
     )
 
 
+@pytest.mark.parametrize("retention", [1200, 86_400_000])
+def test_a_gap_ends_the_command_only_if_it_may_hide_a_tombstone(export, retention):
+    source = export.source
+    compacted = {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"}
+    clients.create_topic(source, "t.keys", **compacted, **{"delete.retention.ms": str(retention)})
+    producer = Producer({"bootstrap.servers": source.address})
+
+    def write_customer(value):
+        producer.produce("t.keys", value, b"customer")
+        assert producer.flush(60) == 0
+
+    def values(broker, topic):
+        return [value for key, value, *_ in contents(broker, topic)[0] if key == b"customer"]
+
+    write_customer(b"address")
+    export.finish()
+    write_customer(b"replaced")
+    write_customer(None)
+    kept = [] if retention == 1200 else [None]
+    wait_until(lambda: write(source, "t.keys", "rolls") and values(source, "t.keys") == kept, seconds=120)
+    if kept:
+        export.finish()
+        assert values(export.kafka, export.prefix + "t.keys")[-1] is None
+    else:
+        for _ in range(2):
+            assert "may have removed a tombstone at offset 1 " in export.refusal()
+
+
+def test_markers_and_aborted_records_are_no_gap_after_the_retention(export):
+    clients.create_topic(export.source, "t.keys", **{"cleanup.policy": "compact", "delete.retention.ms": "0"})
+    write(export.source, "t.keys", "first")
+    export.finish()
+    guarantee_ends = time.time() + 1
+    producer = Producer({"bootstrap.servers": export.source.address, "transactional.id": "writer"})
+    producer.init_transactions(60)
+    for end in (producer.commit_transaction, producer.abort_transaction, producer.commit_transaction):
+        producer.begin_transaction()
+        producer.produce("t.keys", b"value", b"customer")
+        assert producer.flush(60) == 0
+        end(60)
+    written = contents(export.source, "t.keys")
+    wait_until(lambda: time.time() > guarantee_ends)
+    export.finish()
+    assert contents(export.kafka, export.prefix + "t.keys") == written
+
+
 def test_a_promoted_topic_goes_back(export, kafka):
     source, origin = export.source, "t." + export.name
     clients.create_topic(kafka, origin)

@@ -66,7 +66,14 @@ extension ExportRound {
     private func begin(_ pair: Pair, _ table: OffsetTable) {
         stored?[export.targetName(of: pair.partition)] = nil
         exporter.begin(pair.partition, table, sourceEnd: pair.source.upperBound, targetEnd: pair.target.upperBound)
+        renewGuarantee(of: pair)
         read(pair, from: table.position)
+    }
+
+    private func renewGuarantee(of pair: Pair) {
+        exporter.sourceResponded(
+            end: pair.source.upperBound, of: pair.partition, retentionMs: pair.topic.tombstoneRetentionMs,
+            sentAt: pair.requestedAt)
     }
 
     private func follow(_ pair: Pair, _ exported: RecordExporter.ExportedPartition) throws(ExportTrouble) {
@@ -74,6 +81,7 @@ extension ExportRound {
             throw .madeAnew(pair.topic.name, exported: pair.exported.name)
         }
         exporter.forget(pair.partition, below: pair.source.lowerBound)
+        renewGuarantee(of: pair)
         guard outOfRange.contains(pair.partition) else { return }
         guard exported.read.position < pair.source.lowerBound else {
             throw shortness(of: pair, at: exported.read.position)

@@ -5,6 +5,7 @@ import MartletKafkaClientCore
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletMirroring
+import MartletRuntime
 import MartletServerAdmin
 
 /// One round of an export: it surveys both clusters, creates and aligns the mirrored topics, hands new partitions to the exporter, and commits
@@ -18,6 +19,8 @@ final class ExportRound {
         let partition: TopicPartition
         let topic: SourceTopic
         let exported: SourceTopic
+        /// When the bounds were requested.
+        let requestedAt: WallTime
         var source: Range<Int64> = 0..<0
         var target: Range<Int64> = 0..<0
     }
@@ -165,9 +168,12 @@ final class ExportRound {
     }
 
     private func findBounds() {
+        let now = export.eventLoop.wallTime
         pairs = topics.flatMap { topic, exported in
             (0..<min(topic.partitionCount, exported.partitionCount)).map {
-                Pair(partition: TopicPartition(topic: topic.name, partition: $0), topic: topic, exported: exported)
+                Pair(
+                    partition: TopicPartition(topic: topic.name, partition: $0), topic: topic, exported: exported,
+                    requestedAt: now)
             }
         }
         let partitions = pairs.map(\.partition)

@@ -28,6 +28,7 @@ final class RecordExporter: ConsumerDelegate {
         let goal: Int64
         /// How far the source was read, and how far it can be read.
         var read: (position: Int64, end: Int64)
+        var gaps: ExportGaps
         /// Whether the source has said that it does not have `read.position`.
         var isOutOfRange = false
         /// Whether this exporter has committed the table. It does that even without records, so that the journal names every mirrored topic.
@@ -56,6 +57,8 @@ final class RecordExporter: ConsumerDelegate {
         fullBytes = min(RecordExporter.transactionBytes, (export.settings.bytesPerSecond ?? .max) / 4 + 1)
         var reading = ConsumerConfiguration()
         reading.isolationLevel = .readCommitted
+        // Otherwise aborted records would look like a gap that compaction has made.
+        reading.deliversAborted = true
         reading.maximumBytes = Int32(fullBytes)
         reading.partitionMaximumBytes = Int32(min(fullBytes, 2 << 20))
         consumer = Consumer(client: export.source, configuration: reading)
@@ -75,7 +78,18 @@ final class RecordExporter: ConsumerDelegate {
     func begin(_ partition: TopicPartition, _ table: OffsetTable, sourceEnd: Int64, targetEnd: Int64) {
         exports[partition] = ExportedPartition(
             name: export.targetName(of: partition), table: table, nextTarget: targetEnd, goal: sourceEnd,
-            read: (table.position, sourceEnd))
+            read: (table.position, sourceEnd), gaps: ExportGaps(resuming: table))
+        moved.insert(partition)
+        schedule()
+    }
+
+    /// Renews a partition's tombstone guarantee. An idle partition stores it too, or its idle time would count as an outage.
+    func sourceResponded(end: Int64, of partition: TopicPartition, retentionMs: Int64, sentAt: WallTime) {
+        let now = export.eventLoop.wallTime
+        exports[partition]?.gaps.sourceResponded(end: end, retentionMs: retentionMs, sentAt: sentAt, now: now)
+        guard let exported = exports[partition] else { return }
+        let guarantee = exported.gaps.guaranteeToStore(at: exported.read.position, now: now)
+        guard guarantee != exported.table.tombstoneGuarantee else { return }
         moved.insert(partition)
         schedule()
     }
@@ -83,6 +97,7 @@ final class RecordExporter: ConsumerDelegate {
     /// Lets a partition be read, from this offset on.
     func read(_ partition: TopicPartition, from offset: Int64) {
         exports[partition]?.isOutOfRange = false
+        exports[partition]?.gaps.skip(to: offset)
         note(offset, of: partition)
         if let stored = exports[partition]?.table.sourcePosition, stored.offset == offset {
             consumer.assign(partition, at: stored)
@@ -121,7 +136,8 @@ final class RecordExporter: ConsumerDelegate {
     // MARK: Reading
 
     func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {
-        guard let name = exports[partition]?.name else { return }
+        exports[partition]?.gaps.received(offset: record.offset, now: export.eventLoop.wallTime)
+        guard !record.isAborted, let name = exports[partition]?.name else { return }
         let transferred = ProducerRecord(
             topic: name.topic, partition: name.partition, timestamp: record.timestamp, key: record.key.map(Array.init),
             value: record.value.map(Array.init),
@@ -135,6 +151,7 @@ final class RecordExporter: ConsumerDelegate {
 
     func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition) {
         exports[partition]?.read.end = end
+        exports[partition]?.gaps.reached(offset: position, now: export.eventLoop.wallTime)
         note(position, of: partition)
     }
 
@@ -168,6 +185,7 @@ final class RecordExporter: ConsumerDelegate {
 
     private func write() {
         var parts: [TopicPartition: ExportedPartition] = [:]
+        var gaps: [GapCheck.Gaps] = []
         for partition in moved {
             guard var exported = exports[partition] else { continue }
             // The consumer follows a name to the topic that has it now.
@@ -175,6 +193,11 @@ final class RecordExporter: ConsumerDelegate {
                 return export.handle(.madeAnew(partition.topic, exported: exported.name.topic))
             }
             exported.table.leaderEpoch = consumer.position(at: exported.read.position, of: partition).leaderEpoch
+            let guarantee = exported.gaps.guaranteeToStore(at: exported.read.position, now: export.eventLoop.wallTime)
+            exported.table.tombstoneGuarantee = guarantee
+            exports[partition]?.gaps.willStore(guarantee)
+            let ranges = exports[partition]?.gaps.takeUnguaranteed() ?? []
+            gaps.append(GapCheck.Gaps(partition: partition, exportedTopic: exported.name.topic, ranges: ranges[...]))
             parts[partition] = exported
             exports[partition]?.waiting = []
         }
@@ -186,7 +209,11 @@ final class RecordExporter: ConsumerDelegate {
         for partition in exports.keys { consumer.resume(partition) }
         let next = ExportTransaction(producer, journal: export.journalName, on: export.eventLoop)
         transaction = next
-        next.write(parts) { [self] trouble in ended(trouble, bytes: bytes) }
+        GapCheck(source: export.source).run(gaps) { [self, parts] trouble in
+            guard transaction === next else { return }
+            if let trouble { return ended(trouble, bytes: 0) }
+            next.write(parts) { [self] trouble in ended(trouble, bytes: bytes) }
+        }
     }
 
     private func ended(_ trouble: ExportTrouble?, bytes: Int64) {

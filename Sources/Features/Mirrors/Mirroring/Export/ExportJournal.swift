@@ -9,8 +9,8 @@ import MartletMetadata
 public struct ExportJournal {
     public typealias Entry = (key: String, value: [UInt8]?)
 
-    /// Version 1 has added the leader epoch.
-    static let version: UInt8 = 1
+    /// Version 1 has added the leader epoch, and version 2 the tombstone guarantee.
+    static let version: UInt8 = 2
 
     private var values: [String: [UInt8]] = [:]
 
@@ -52,6 +52,11 @@ public struct ExportJournal {
         table.firstPage = try cursor.offset()
         table.storedPages = try table.firstPage..<table.firstPage + cursor.offset()
         for number in table.storedPages { try table.pages.append(RangePage(stored: values["\(key)/\(number)"] ?? [])) }
+        let hasGuarantee = version >= 2 ? try cursor.bool() : false
+        if hasGuarantee {
+            table.tombstoneGuarantee = try TombstoneGuarantee(
+                offset: cursor.int64(), timestamp: cursor.int64(), retentionMs: cursor.int64())
+        }
         table.newest = try cursor.ranges()
         guard table.newest.last.map({ $0.sourceEnd <= table.position && $0.targetEnd == table.targetEnd }) ?? true
         else { throw .invalidNumber }
@@ -72,6 +77,12 @@ extension OffsetTable {
         head.write(sourceId)
         head.write(targetId)
         for number in [position, targetEnd, knownFrom, firstPage, Int64(pages.count)] { head.writeVarlong(number) }
+        head.write(tombstoneGuarantee != nil)
+        if let tombstoneGuarantee {
+            head.write(tombstoneGuarantee.offset)
+            head.write(tombstoneGuarantee.timestamp)
+            head.write(tombstoneGuarantee.retentionMs)
+        }
         head.write(ranges: newest)
         var entries: [ExportJournal.Entry] = numbers.clamped(to: storedPages.upperBound..<Int64.max).map {
             ("\(key)/\($0)", pages[Int($0 - firstPage)].bytes)

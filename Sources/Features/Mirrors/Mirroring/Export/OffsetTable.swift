@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletMetadata
 
 /// Maps a source partition's offsets to those of a target that has its own, and records how far the source was read.
 public struct OffsetTable {
@@ -14,6 +15,8 @@ public struct OffsetTable {
     public internal(set) var position: Int64
     /// The leader epoch of the source's record before `position`, or -1. It shows a truncation even after the source has grown again.
     public var leaderEpoch: Int32 = -1
+    /// It is nil if the source has never compacted the topic, and in the tables of earlier versions.
+    public var tombstoneGuarantee: TombstoneGuarantee?
     /// The target offset after the last mirrored record.
     public internal(set) var targetEnd: Int64
     /// The ranges below this offset of the source were forgotten.

@@ -173,7 +173,7 @@ public struct PartitionMirror {
             let lacksRecords = header.hasGaps && !header.attributes.isControl
             if header.baseOffset > next || lacksRecords {
                 guard batch.isChecksumValid else { return .retry("the source sends a damaged batch at offset \(next)") }
-                return PartitionMirror.lostTombstone(from: next)
+                return .halt(TombstoneTracker.haltReason(gapAt: next))
             }
             next = header.nextOffset
         }
@@ -274,12 +274,6 @@ public struct PartitionMirror {
 
     private static func lostEnd(ofTransactionAt offset: Int64) -> Verdict {
         .halt("the source may have removed the end of the transaction at offset \(offset) before it was mirrored")
-    }
-
-    private static func lostTombstone(from offset: Int64) -> Verdict {
-        .halt(
-            "the source may have removed a tombstone at offset \(offset) or later before it was mirrored: "
-                + "its delete.retention.ms must be longer than an outage, a lag or a whole copy of the topic")
     }
 
     private static func diverged(before end: Int64) -> Verdict {

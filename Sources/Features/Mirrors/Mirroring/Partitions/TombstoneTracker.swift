@@ -20,12 +20,18 @@ public struct TombstoneTracker {
 
     /// How long the source keeps tombstones now; `max` if it does not compact the topic.
     public var retentionMs = Int64.max
-    /// The guarantee in the metadata, which outlasts a change of the leader.
+    /// The guarantee in the metadata or in an export's journal, which outlasts a restart and a change of the leader.
     public var stored: TombstoneGuarantee?
     /// The oldest first. The newest alone would not do, because a mirror that always lags never reaches its offset.
     private var recent: [TombstoneGuarantee] = []
 
     public init() {}
+
+    /// Says why a mirror halts at a gap that begins before `firstGuaranteedOffset`.
+    public static func haltReason(gapAt offset: Int64) -> String {
+        "the source may have removed a tombstone at offset \(offset) or later before it was mirrored: "
+            + "its delete.retention.ms must be longer than an outage, a lag or a whole copy of the topic"
+    }
 
     /// Whether fetching has to wait until a guarantee is stored. Otherwise this could happen:
     ///

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletMetadata
 import MartletMirroring
 import Testing
@@ -64,6 +65,36 @@ extension OffsetTable {
         table.appendSingles(0..<Int64((OffsetTable.maximumPages + 1) * OffsetTable.rangesPerPage + 1))
         #expect(table.knownFrom == 3 * 127 + 1)
         #expect(table.takeEntries(of: place).count == OffsetTable.maximumPages + 1)
+    }
+
+    @Test func aHeadOfVersionOneHasNoGuarantee() throws {
+        var table = emptyTable()
+        let entry = table.takeEntries(of: place)[0]
+        // Without ranges, the head ends with the flag for the guarantee.
+        var head = try #require(entry.value)
+        head[0] = 1
+        head.removeLast()
+        var journal = ExportJournal()
+        journal.apply((entry.key, head))
+        let read = try #require(journal.tables()[place])
+        #expect(read.tombstoneGuarantee == nil)
+    }
+
+    @Test(arguments: [Int64(899_999), 900_000]) func aResumedExportJudgesGapsByItsJournal(outageMs: Int64) throws {
+        var table = emptyTable()
+        table.appendSingles(0..<1)
+        table.tombstoneGuarantee = TombstoneGuarantee(offset: 1, timestamp: 0, retentionMs: 1_000_000)
+        var journal = ExportJournal()
+        for entry in table.takeEntries(of: place) { journal.apply(entry) }
+        let read = try #require(journal.tables()[place])
+        var gaps = ExportGaps(resuming: read)
+        let now = WallTime(timestamp: outageMs)
+        gaps.sourceResponded(end: 6, retentionMs: 1_000_000, sentAt: now, now: now)
+        gaps.received(offset: 3, now: now)
+        gaps.reached(offset: 9, now: now)
+        let found = gaps.takeUnguaranteed()
+        let expected: [Range<Int64>] = outageMs < 900_000 ? [] : [1..<3, 4..<6]
+        #expect(found == expected)
     }
 
     @Test func aHeadWithoutItsPageIsRefused() {
