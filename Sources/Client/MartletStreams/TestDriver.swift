@@ -6,6 +6,7 @@ import MartletClocks
 ///
 /// Each record is processed and committed before the call that writes it returns. The operators and the stores are those
 /// of a ``StreamsApplication``. One task at a time may use it.
+/// It has no backlogs, so a window behind a repartitioning closes at once.
 public final class TestDriver {
     /// The time by which timers of the wall clock fire. It starts in 1970.
     public private(set) var wallClock = Date(timeIntervalSince1970: 0)

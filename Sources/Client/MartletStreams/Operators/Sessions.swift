@@ -31,7 +31,7 @@ extension RecordStream {
             let reached = open.filter(isReached)
             let start = min(timestamp, reached.first?.start ?? timestamp)
             let end = max(timestamp, reached.last?.end ?? timestamp)
-            guard end + retention >= state.streamTime else {
+            guard end + retention >= state.watermark else {
                 task.lateRecordCount += 1
                 return
             }

@@ -95,8 +95,9 @@ private struct JoinSide<Key: Sendable, Value: Sendable, Output> {
         self.window = window
         self.output = output
         codec = StoreCodec(store, applicationID: stream.plan.applicationID)
-        records = stream.addStore(named: store.name)
+        // Watermarks advance in this order, so a waiting record is gone before the count of its period.
         unmatched = alone.map { (store: stream.addStore(named: "\(store.name)-unmatched"), combine: $0) }
+        records = stream.addStore(named: store.name)
         stream.plan.onDueEntry(in: records, removeExpired)
         if let unmatched { stream.plan.onDueEntry(in: unmatched.store, forwardUnmatched) }
     }
@@ -120,7 +121,7 @@ private struct JoinSide<Key: Sendable, Value: Sendable, Output> {
         }
         guard matches.isEmpty, let unmatched else { return }
         let waiting = task.store(unmatched.store)
-        if timestamp + window.within < waiting.streamTime {
+        if timestamp + window.within < waiting.watermark {
             try await output.forward(key, unmatched.combine(value), at: timestamp, in: task)
         } else {
             let dueTime = timestamp + window.within + window.grace + 1

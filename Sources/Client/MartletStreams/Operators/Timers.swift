@@ -62,6 +62,8 @@ extension RecordStream {
         node.addOperator { key, value, timestamp, task in
             let state = task.store(index)
             state.advanceStreamTime(to: timestamp)
+            // If a timer waited for a backlog, the key's next record in it would move the timer before it has fired.
+            state.advanceWatermark(to: timestamp)
             let slot = try state.slot(for: StoreKey.plain(await codec.encode(key: key)))
             try await run(key: key, slot: slot, time: timestamp, task: task) { try await onRecord(value, &$0) }
         }

@@ -50,7 +50,7 @@ extension RecordStream {
             let keyBytes = try await codec.encode(key: key)
             for start in windows.starts(overlapping: timestamp...timestamp) {
                 let closingTime = windows.closingTime(start: start)
-                guard closingTime > state.streamTime else {
+                guard closingTime > state.watermark else {
                     task.lateRecordCount += 1
                     continue
                 }

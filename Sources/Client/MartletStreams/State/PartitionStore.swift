@@ -56,9 +56,9 @@ final class PartitionStore {
     let changelog: Changelog
     let partition: TopicPartition
     let id: Int64
-    /// The highest event time that the store's operator has seen, in milliseconds since 1970; -1 before its first record.
-    private(set) var streamTime: Int64 = -1
-    private(set) var committedStreamTime: Int64 = -1
+    /// Whether only `advanceWatermark` moves the watermark. Otherwise it follows the stream time at once.
+    var holdsWatermark = false
+    private(set) var committedTimes = StoreTimes()
     /// What the committed entries reflect.
     private(set) var checkpoint: Checkpoint
     /// How much memory was taken since the last commit, in bytes and roughly.
@@ -70,7 +70,8 @@ final class PartitionStore {
     private var uncommitted: [Slot] = []
     /// What was replaced since the savepoint.
     private var undoLog: [(slot: Slot, entry: Entry?)] = []
-    private var streamTimeAtSavepoint: Int64 = -1
+    private var times = StoreTimes()
+    private var timesAtSavepoint = StoreTimes()
     /// Has the due keys that were written since the cache was empty, and those of the database up to `lastLoadedDueKey`.
     /// An item is not removed when its entry changes, so each is checked when it comes first.
     private var dueQueue = DueQueue()
@@ -114,7 +115,17 @@ final class PartitionStore {
         uncommittedBytes += size + 64
     }
 
-    func advanceStreamTime(to time: Int64) { streamTime = max(streamTime, time) }
+    /// The highest event time that the store's operator has seen.
+    var streamTime: Int64 { times.streamTime }
+    /// The event time by which windows close and entries are due. It is never after the stream time.
+    var watermark: Int64 { times.watermark }
+
+    func advanceStreamTime(to time: Int64) {
+        times.streamTime = max(streamTime, time)
+        if !holdsWatermark { times.watermark = streamTime }
+    }
+
+    func advanceWatermark(to time: Int64) { times.watermark = max(watermark, min(time, streamTime)) }
 
     /// Returns the slot with the earliest due time, if that is not after `time`. The caller has to change that due time.
     func takeSlot(dueBy time: Int64) throws -> Slot? {
@@ -151,20 +162,20 @@ final class PartitionStore {
     /// A task sets one before each record or due entry, so that an error can undo what only that one has changed.
     func setSavepoint() {
         undoLog.removeAll(keepingCapacity: true)
-        streamTimeAtSavepoint = streamTime
+        timesAtSavepoint = times
     }
 
     func rollBackToSavepoint() {
         while let (slot, entry) = undoLog.popLast() { setCurrent(entry, of: slot) }
-        streamTime = streamTimeAtSavepoint
+        times = timesAtSavepoint
     }
 
     // MARK: Transactions
 
     /// The records that put the uncommitted changes into the changelog.
     func changelogRecords() throws -> some Sequence<ProducerRecord> {
-        if streamTime != committedStreamTime {
-            try write(Entry(integer: streamTime), to: slot(for: StoreKey.streamTime))
+        if times != committedTimes {
+            try write(times.entry, to: slot(for: StoreKey.streamTime))
         }
         let changed = uncommitted.lazy.filter { $0.current != nil || $0.committed != nil }
         return changed.map { [partition] slot in
@@ -180,7 +191,7 @@ final class PartitionStore {
     func didCommit(lastRecord: ChangelogPosition?, startedAt time: WallTime) {
         for slot in uncommitted { commit(slot) }
         clearUncommitted()
-        committedStreamTime = streamTime
+        committedTimes = times
         checkpoint.lastRecord = lastRecord ?? checkpoint.lastRecord
         checkpoint.currentAt = time.timestamp
         checkpoint.validityMs = changelog.validityMs
@@ -193,7 +204,7 @@ final class PartitionStore {
             slot.isUncommitted = false
         }
         clearUncommitted()
-        streamTime = committedStreamTime
+        times = committedTimes
     }
 
     private func commit(_ slot: Slot) {
@@ -282,7 +293,7 @@ final class PartitionStore {
                 .unavailable,
                 "restoring \(partition) has taken too long: if that happens again, raise its delete.retention.ms")
         }
-        streamTime = try committedEntry(for: StoreKey.streamTime)?.integer() ?? -1
+        times = try committedEntry(for: StoreKey.streamTime).map(StoreTimes.init(entry:)) ?? StoreTimes()
         didCommit(lastRecord: nil, startedAt: time)
     }
 }

@@ -3,7 +3,7 @@ enum StoreKey {
     private enum Kind: UInt8 {
         /// An application's key follows.
         case plain = 0
-        /// The store's stream time. Nothing follows.
+        /// The store's stream time and watermark. Nothing follows.
         case streamTime = 1
         /// The start of a window in 8 bytes, and an application's key.
         case window = 2
@@ -69,6 +69,28 @@ extension Entry {
     func integer() throws(StreamsError) -> Int64 {
         var reader = StoreReader(value)
         return try reader.integer()
+    }
+}
+
+/// How far a store's operator has come, in milliseconds since 1970. Both times start at -1.
+struct StoreTimes: Equatable {
+    var streamTime: Int64 = -1
+    var watermark: Int64 = -1
+}
+
+/// Their entry has the stream time, and how far the watermark is behind it. Earlier versions know only the first number.
+extension StoreTimes {
+    var entry: Entry {
+        var entry = Entry(integer: streamTime)
+        entry.value.append(integer: streamTime - watermark)
+        return entry
+    }
+
+    init(entry: Entry) throws(StreamsError) {
+        var reader = StoreReader(entry.value)
+        let streamTime = try reader.integer()
+        let distance = reader.isAtEnd ? 0 : try reader.integer()
+        self.init(streamTime: streamTime, watermark: streamTime - distance)
     }
 }
 

@@ -62,6 +62,7 @@ final class StreamTask {
     private let storesWithDueEntries: [Int]
     private var wallTime = WallTime(timestamp: 0)
     private var outputCountAtSavepoint = 0
+    private var nextWatermarks: ArraySlice<(store: PartitionStore, time: Int64)> = []
 
     /// - Parameter stores: in the order of the subtopology's.
     init(
@@ -96,7 +97,7 @@ final class StreamTask {
     }
 
     func time(by clock: TimerClock, of store: PartitionStore) -> Int64 {
-        clock == .wallClock ? wallTime.timestamp : store.streamTime
+        clock == .wallClock ? wallTime.timestamp : store.watermark
     }
 
     /// A record that a broker would refuse fails here, where the error policy applies. In the transaction it would stop everything.
@@ -118,6 +119,14 @@ final class StreamTask {
 
     // MARK: Processing
 
+    /// Has `process` advance the watermarks, each only after the due entries of the stores before it are handled.
+    /// Otherwise a window behind a left join would close before it has got the records without a match.
+    ///
+    /// - Parameter times: in the order of `stores`.
+    func advanceWatermarks(to times: [Int64]) {
+        nextWatermarks = ArraySlice(zip(stores, times).map { (store: $0, time: $1) })
+    }
+
     /// Handles the due entries and the input records, the earliest first.
     ///
     /// It takes a record only while each input has one or is caught up. Otherwise a stream could be joined with a table
@@ -130,6 +139,9 @@ final class StreamTask {
         repeat {
             if let (slot, index) = try takeDueSlot() {
                 try await processDue(slot, inStore: index)
+            } else if let next = nextWatermarks.first {
+                next.store.advanceWatermark(to: next.time)
+                nextWatermarks.removeFirst()
             } else if let input = nextInput, let record = inputs[input].first {
                 try await process(record, from: inputs[input].source)
                 inputs[input].removeFirst()
@@ -240,6 +252,7 @@ final class StreamTask {
     func rollBack() {
         clearOutputs()
         for store in stores { store.rollBack() }
+        nextWatermarks = []
         inputs = inputs.map { Input(partition: $0.partition, source: $0.source) }
     }
 }

@@ -72,6 +72,16 @@ final class TopologyPlan {
         return byFirstSource.sorted { $0.key < $1.key }.map(\.value)
     }
 
+    /// The sources whose records can reach a subtopology, including its own. Each comes after those that feed it.
+    func sources(reaching subtopology: Subtopology) -> [Source] {
+        var reaching = Set(subtopology.sources)
+        for index in sources.indices.reversed() where reaching.contains(index) {
+            guard let upstream = sources[index].upstream else { continue }
+            reaching.formUnion((0..<index).filter { subtopologyOfSource[$0] == subtopologyOfSource[upstream] })
+        }
+        return reaching.sorted().map { sources[$0] }
+    }
+
     // MARK: Building
 
     /// Returns the source's index.

@@ -10,6 +10,6 @@ struct TimeWindows {
         return stride(from: first, through: times.upperBound, by: Int(advance))
     }
 
-    /// The stream time from which the window takes no more records.
+    /// The watermark from which the window takes no more records.
     func closingTime(start: Int64) -> Int64 { start + size + grace }
 }

@@ -28,7 +28,7 @@ extension StateSource {
     {
         try await query(key, in: store.store) { keyBytes, state, windows in
             guard let windows else { throw StreamsError(.invalidTopology, "store \(store.store.name) has no windows") }
-            let now = state.committedStreamTime
+            let now = state.committedTimes.streamTime
             let earliest = max(now - windows.grace, start?.milliseconds ?? .min)
             guard earliest < now + windows.size else { return [] }
             return try windows.starts(overlapping: earliest...max(earliest, now)).compactMap { start in

@@ -19,6 +19,9 @@ final class AssignedTask {
     private(set) var state = State.waiting
     /// Where each input has to be read again if a transaction is aborted. An input is missing before its first fetch.
     var committedPositions: [TopicPartition: LogPosition] = [:]
+    /// Whether it has to commit its positions even if they have not moved. The first fetch may have passed deleted records
+    /// or markers of transactions, which a `GroupBacklog` would otherwise await for ever.
+    var needsFirstCommit = false
     /// Whether it waits for its turn in the session.
     var isPending = false
     /// The inputs that are not fetched for now. The client's thread reads this.

@@ -84,6 +84,7 @@ public struct StreamsApplication: Sendable {
     ///
     /// It looks up each window that may be open, and no record is processed meanwhile. If the grace spans thousands of
     /// windows, limit the search with `start`, which leaves out those that have ended by then.
+    /// A window that stays open only for a backlog before a repartitioning is left out too.
     ///
     /// - Throws: as ``value(for:in:)``.
     public func windows<Key, Value>(for key: Key, in store: WindowStore<Key, Value>, from start: Date? = nil)

@@ -34,6 +34,8 @@ final class WorkerSession {
     private let configuration: StreamsApplication.Configuration
     private let subtopologyOfTopic: [String: Int]
     private var tasks: [TaskID: AssignedTask] = [:]
+    /// By the index of the subtopology, for those that read a repartition topic.
+    private var watermarks: [Int: Watermarks] = [:]
     /// The tasks that may have work, in the order of their turns.
     private var pending = Deque<AssignedTask>()
     private var nextCommit = ContinuousClock.now
@@ -59,6 +61,10 @@ final class WorkerSession {
             uniqueKeysWithValues: subtopologies.enumerated().flatMap { index, subtopology in
                 subtopology.sources.map { (plan.sources[$0].topic, index) }
             })
+        for (index, subtopology) in subtopologies.enumerated() {
+            guard subtopology.sources.contains(where: { plan.sources[$0].upstream != nil }) else { continue }
+            watermarks[index] = Watermarks(backlog: backlog(reaching: subtopology))
+        }
     }
 
     private var runningTasks: [AssignedTask] { tasks.values.filter(\.isRunning) }
@@ -72,9 +78,11 @@ final class WorkerSession {
                 try advanceRestorations(on: worker)
                 let deadline = pending.isEmpty ? min(nextCommit, .now + Self.longestWait) : .now
                 if let event = try await consumer.nextEvent(until: deadline) { try await handle(event) }
+                finishWatermarkRounds()
                 let isDone = try await processPendingTasks()
                 guard !isDone || .now >= nextCommit else { continue }
                 try await commit()
+                startWatermarkRounds()
                 // Timers of the wall clock, and inputs that have caught up, cause no event.
                 for assigned in runningTasks { schedule(assigned) }
             }
@@ -136,12 +144,14 @@ final class WorkerSession {
             let stores = try subtopology.stores.compactMap { layout.changelogs[$0] }.map {
                 try PartitionStore(changelog: $0, partition: id.partition, database: database)
             }
+            for store in stores { store.holdsWatermark = watermarks[id.subtopology] != nil }
             let settings = StreamTask.Settings(
                 errorPolicy: configuration.errorPolicy,
                 producer: client.configuration.producer,
                 maximumTimeAhead: configuration.maximumTimeAhead)
             let assigned = AssignedTask(
                 StreamTask(of: subtopology, partition: id.partition, plan: plan, stores: stores, settings: settings))
+            assigned.needsFirstCommit = !watermarks.isEmpty
             tasks[id] = assigned
             assigned.updateThrottles(of: consumer, limit: inputLimit)
             try await consumer.resume(inputs)
@@ -252,6 +262,33 @@ final class WorkerSession {
         return try await task.process(wallTime: currentTime(), limit: limit) { [nextCommit] in .now >= nextCommit }
     }
 
+    // MARK: Watermarks
+
+    private func backlog(reaching subtopology: TopologyPlan.Subtopology) -> GroupBacklog {
+        let topics = plan.sources(reaching: subtopology).compactMap { source in
+            subtopologyOfTopic[source.topic].map { (name: source.topic, partitionCount: layout.partitionCounts[$0]) }
+        }
+        return GroupBacklog(
+            client: client, group: configuration.id, topics: topics,
+            pollInterval: min(configuration.commitInterval, .seconds(1)))
+    }
+
+    private func runningTasks(ofSubtopology index: Int) -> [AssignedTask] {
+        tasks.compactMap { id, assigned in id.subtopology == index && assigned.isRunning ? assigned : nil }
+    }
+
+    private func startWatermarkRounds() {
+        for (index, watermarks) in watermarks { watermarks.startRound(for: runningTasks(ofSubtopology: index)) }
+    }
+
+    private func finishWatermarkRounds() {
+        for (index, watermarks) in watermarks {
+            let hasFinished = watermarks.finishRound()
+            guard hasFinished else { continue }
+            for assigned in runningTasks(ofSubtopology: index) { schedule(assigned) }
+        }
+    }
+
     // MARK: Committing
 
     private func commit() async throws {
@@ -260,7 +297,8 @@ final class WorkerSession {
             // An input has no position while its offset is being reset.
             let reached = assigned.committedPositions.merging(positions(of: assigned.task)) { _, position in position }
             let hasMoved = reached.mapValues(\.offset) != assigned.committedPositions.mapValues(\.offset)
-            if assigned.task.uncommittedBytes > 0 || hasMoved {
+            let isFirstCommitDue = assigned.needsFirstCommit && reached.count == assigned.task.inputs.count
+            if assigned.task.uncommittedBytes > 0 || hasMoved || isFirstCommitDue {
                 changed.append(Change(assigned: assigned, positions: reached))
             }
         }
@@ -290,6 +328,7 @@ final class WorkerSession {
         for change in changes {
             let task = change.assigned.task
             change.assigned.committedPositions = change.positions
+            if change.positions.count == task.inputs.count { change.assigned.needsFirstCommit = false }
             report(task)
             task.clearOutputs()
             for store in task.stores { store.didCommit(lastRecord: lastRecords[store.partition], startedAt: start) }

@@ -13,6 +13,23 @@ private let summing = Topology {
     $0.stream(from: input).aggregate(in: sums, initial: 0) { $0 += $1 }.changes.write(to: output)
 }
 
+private let seconds = WindowStore("seconds", size: .seconds(1), grace: .zero, key: .string, value: .int64)
+
+extension RecordStream<String, Int64> {
+    fileprivate func repartition(_ name: String) -> Self { repartition(name, key: .string, value: .int64) }
+
+    fileprivate func writeCountsOfSeconds() { count(in: seconds).finalResults.map { ($0.key, $1) }.write(to: output) }
+}
+
+/// A record with the key `k` and the value 1.
+private func record(at milliseconds: Int64, partition: Int, of topic: Topic<String, Int64> = input) async throws
+    -> ProducerRecord
+{
+    var record = try await topic.record(key: "k", value: 1, timestamp: time(milliseconds))
+    record.partition = partition
+    return record
+}
+
 /// A broker with the topics `input` and `output`, and a folder for state directories.
 private struct Site {
     /// Keeps how many records each restoration has read.
@@ -69,6 +86,16 @@ private struct Site {
     func write(keys: Int, to topic: Topic<String, Int64> = input, at milliseconds: Int64? = nil) async throws {
         for key in 0..<keys {
             try await client.producer.enqueue(topic.record(key: "\(key)", value: 1, timestamp: milliseconds.map(time)))
+        }
+        try await client.producer.flush()
+    }
+
+    /// Writes a record for each of the seconds 0 to 20 to each of the partitions.
+    func writeBacklog(partitions: [Int], of topic: Topic<String, Int64> = input) async throws {
+        for partition in partitions {
+            for second in 0...20 as ClosedRange<Int64> {
+                try await client.producer.enqueue(record(at: second * 1_000, partition: partition, of: topic))
+            }
         }
         try await client.producer.flush()
     }
@@ -254,6 +281,80 @@ struct ApplicationTests {
             }
             try await site.write(keys: 10, to: other)
             try await site.application(topology(repartitions: true)).during { try await site.checkRound(2) }
+        }
+    }
+
+    /// Partition 2 has only deleted records, and partition 3 has never had any.
+    @Test(arguments: [["first"], ["first", "second"]])
+    func aBacklogIsNotLateBehindRepartitionings(names: [String]) async throws {
+        let topology = Topology { builder in
+            let stream = names.reduce(builder.stream(from: input)) { $0.repartition($1) }
+            stream.writeCountsOfSeconds()
+            let sessions = SessionStore("sessions", gap: .milliseconds(10), grace: .zero, key: .string, value: .int64)
+            stream.count(in: sessions).finalResults.map { ("session", $1) }.write(to: output)
+        }
+        try await Site.run(partitions: 4) { site in
+            try await site.writeBacklog(partitions: [0, 1, 2])
+            try await site.client.admin.deleteRecords(before: [TopicPartition(input.name, 2): 21])
+            try await site.application(topology).during {
+                let values = try await site.outputs(40)
+                let counts = [Int64](repeating: 2, count: 20)
+                #expect(values == ["k": counts, "session": counts])
+            }
+        }
+    }
+
+    /// Each record has two matches, except that of 500 ms. Its result comes only when the join's watermark advances.
+    @Test func aJoinBehindARepartitioningFindsAllMatchesOfABacklog() async throws {
+        let other = Topic("other", key: .string, value: .int64)
+        let topology = Topology { builder in
+            let pairs = JoinStore(
+                "pairs", within: .milliseconds(10), grace: .zero, key: .string, left: .int64, right: .int64)
+            let left = builder.stream(from: input).repartition("left")
+            let right = builder.stream(from: other).repartition("right")
+            left.leftJoin(right, in: pairs) { value, _ in value }.writeCountsOfSeconds()
+        }
+        try await Site.run(partitions: 3) { site in
+            try await site.client.admin.createTopic(other.name, partitions: 2)
+            try await site.client.producer.send(record(at: 500, partition: 2))
+            for topic in [input, other] { try await site.writeBacklog(partitions: [0, 1], of: topic) }
+            try await site.application(topology).during {
+                let values = try await site.outputs(20)
+                let counts = [5] + [Int64](repeating: 4, count: 19)
+                #expect(values == ["k": counts])
+            }
+        }
+    }
+
+    /// An open transaction keeps the first instance from reading partition 1. The second has only the changelog.
+    @Test func windowsWaitForAnUnreadPartitionOverARestart() async throws {
+        let topology = Topology { $0.stream(from: input).repartition("keys").writeCountsOfSeconds() }
+        try await Site.run { site in
+            try await site.client.withTransactionalProducer(id: "slow") { producer in
+                try await producer.withTransaction { transaction in
+                    try await transaction.send(record(at: 0, partition: 1))
+                    try await site.writeBacklog(partitions: [0])
+                    let first = try site.application(topology)
+                    try await first.during {
+                        try await eventually {
+                            let windows = try? await first.windows(for: "k", in: seconds)
+                            return windows?.last?.window.startMs == 20_000
+                        }
+                    }
+                }
+            }
+            try await site.application(topology, in: "b").during {
+                let values = try await site.outputs(20)
+                let counts = [2] + [Int64](repeating: 1, count: 19)
+                #expect(values == ["k": counts])
+            }
+            // The closed windows stay closed.
+            for time in [0, 21_000] as [Int64] { try await site.client.producer.send(record(at: time, partition: 1)) }
+            try await site.client.producer.send(record(at: 20_500, partition: 0))
+            try await site.application(topology).during {
+                let values = try await site.outputs(21)
+                #expect(values["k"]?.last == 2)
+            }
         }
     }
 
