@@ -74,7 +74,8 @@ public struct LogEnd: Sendable {
             do {
                 return try walk(file, from: start, to: size, durable: durable)
             } catch .damaged(let position, let expected) where expected < durable {
-                let next = try Segment.nextBatch(in: file, from: position + 1, to: size, offsets: expected..<Int64.max)
+                let search = BatchSearch(file: file, end: size, offsets: expected..<Int64.max, recoveryPoint: durable)
+                let next = try search.batch(afterDamageAt: position)
                 offset = next?.header.baseOffset ?? expected
                 start = next?.position ?? size
             }

@@ -52,8 +52,11 @@ struct SegmentVerifier {
                 try walk(file, from: start, to: end, expected, &offsets, &times)
                 return
             } catch .damaged(let position, let expectedOffset) {
-                let later = try Segment.nextBatch(
-                    in: file, from: position + 1, to: end, offsets: expectedOffset..<max(nextBase, expectedOffset))
+                // The last segment may end in a write that is torn or under way.
+                let search = BatchSearch(
+                    file: file, end: end, offsets: expectedOffset..<max(nextBase, expectedOffset),
+                    recoveryPoint: nextBase == .max ? expectedOffset : nil)
+                let later = try search.batch(afterDamageAt: position)
                 let length = (later?.position ?? end) - position
                 report(
                     .log, position,

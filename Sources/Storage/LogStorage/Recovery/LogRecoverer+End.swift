@@ -10,7 +10,7 @@ extension LogRecoverer {
     mutating func cut(_ index: Int, at position: Int64, _ offset: Int64) throws(ReadFailure) {
         let file = try segments[index].openLog(location)
         let end = segments[index].writtenSize
-        let next = try Segment.nextBatch(in: file, from: position + 1, to: end, offsets: offset..<Int64.max)
+        let next = try BatchSearch.nextBatch(in: file, from: position + 1, to: end, offsets: offset..<Int64.max)
         var hasValidBatchBehind = next != nil
         var bytes = end - position
         var name: String?
@@ -19,7 +19,7 @@ extension LogRecoverer {
         } catch {
             guard case .file(let cause) = error, cause.isOutOfSpace else { throw error }
             // A torn write does not keep the log closed. But an intact batch is never cut off without a copy.
-            let first = try Segment.nextBatch(in: file, from: position, to: end, offsets: 0..<Int64.max)
+            let first = try BatchSearch.nextBatch(in: file, from: position, to: end, offsets: 0..<Int64.max)
             guard first == nil else { throw error }
         }
         for snapshot in snapshotOffsets where snapshot > offset { try remove(snapshot: snapshot) }

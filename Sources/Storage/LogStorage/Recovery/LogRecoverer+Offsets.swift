@@ -64,7 +64,9 @@ extension Segment {
     ) throws(ReadFailure) -> Bool {
         guard checksums.size <= size, let last = checksums.lastBatch else { return false }
         let position = last.positions.lowerBound
-        guard let header = try Segment.header(in: try openLog(location), at: position, to: size) else { return false }
+        guard let header = try BatchSearch.header(in: try openLog(location), at: position, to: size) else {
+            return false
+        }
         let found = OffsetChecksum.Batch(header, at: position)
         // Compaction can put an equal batch with another offset at this position, but not in the active segment.
         return isSealed ? found == last : found.isSameExceptForOffset(as: last)
