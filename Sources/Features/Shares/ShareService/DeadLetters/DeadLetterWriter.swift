@@ -255,7 +255,7 @@ extension ShareEnvironment {
         // Nothing waits for the outcome: this attempt fails, and a later one finds the topic.
         controller.decide(within: limit) { controller, random, permits in
             controller.createTopics(request, using: &random, permits: permits)
-        } completion: { [channel = controller] response, _ in
+        } completion: { [channel = controller] response in
             for row in response.topics where row.errorCode != .none && row.errorCode != .topicAlreadyExists {
                 channel.warnOfFailedCreation(of: row.name, reason: row.errorMessage)
             }
