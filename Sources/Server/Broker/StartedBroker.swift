@@ -5,6 +5,7 @@ import MartletEtcdStore
 import MartletFiles
 import MartletHTTPServer
 import MartletLogging
+import MartletMetadata
 import MartletPartitions
 import MartletRegistryService
 import MartletReplication
@@ -56,7 +57,10 @@ package struct StartedBroker: Sendable {
         shards[0].post(
             .call { shard in
                 let registry = shard.context.service(SchemaRegistryService.self).registry
-                registry.serve(operation, changed: { _, _ in }, completion: completion)
+                let client = AuditedClient(principal: .anonymous, host: "", listener: "")
+                let logger = shard.context.environment.access.audit
+                let auditor = ChangeAuditor(logger: logger, client: client, request: "registry")
+                registry.serve(operation, auditor: auditor, completion: completion)
             })
     }
 
