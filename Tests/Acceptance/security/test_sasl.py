@@ -14,6 +14,7 @@ import kafka.net.sasl.oauth
 import pytest
 
 from testkit import brokers, certificates, wire
+from testkit.clocks import AdjustableClock
 from testkit.clusters import Cluster
 from testkit.sasl import (
     ANY_TOKEN,
@@ -484,6 +485,22 @@ def test_observed_rules_give_away_no_token(make_broker):
     assert (
         carol.call("CreateDelegationToken", 3, ownerPrincipalType="User", ownerPrincipalName="bob")["errorCode"] == 65
     )
+
+
+@pytest.mark.nightly
+def test_tokens_expire_in_time_after_the_clock_was_set_back(make_broker, tmp_path):
+    clock = AdjustableClock(tmp_path / "clock")
+    broker = make_broker(settings=SETTINGS)
+    broker.prefix = ["env", *[f"{name}={value}" for name, value in clock.environment.items()]]
+    broker.start()
+    clock.shift("-30d")
+    wait_until(lambda: "jumped back" in broker.log_text())
+    bob = Peer(broker).plain("bob")
+    short, renewed, expired = (bob.call("CreateDelegationToken", 3, maxLifetimeMs=ms) for ms in (1, -1, -1))
+    assert bob.call("RenewDelegationToken", 2, hmac=renewed["hmac"], renewPeriodMs=1)["errorCode"] == 0
+    assert bob.call("ExpireDelegationToken", 2, hmac=expired["hmac"], expiryTimePeriodMs=0)["errorCode"] == 0
+    for token in (expired, renewed, short):
+        wait_until(lambda: refusal(Peer(broker).delegated, token))
 
 
 def test_expired_tokens_are_removed(make_broker):

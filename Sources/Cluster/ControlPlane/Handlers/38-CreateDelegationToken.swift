@@ -41,7 +41,7 @@ enum CreateDelegationTokenHandler {
         }
         // A token logs in as a user, so an owner of another type would become the user of that name.
         guard ([owner] + renewers).allSatisfy({ $0.type == "User" }) else { return refuse(.invalidPrincipalType) }
-        let now = context.shard.loop.wallTime
+        let now = context.shard.loop.systemTime
         context.decide { controller, random in
             controller.createDelegationToken(
                 owner: owner, requester: requester, renewers: renewers, lifetimeMs: body.maxLifetimeMs, now: now,

@@ -12,7 +12,7 @@ enum RenewDelegationTokenHandler {
             return context.respond(RenewDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
         }
         let principal = context.principal
-        let now = context.shard.loop.wallTime
+        let now = context.shard.loop.systemTime
         context.decide { controller, _ in controller.renewDelegationToken(body, by: principal, now: now) }
     }
 }

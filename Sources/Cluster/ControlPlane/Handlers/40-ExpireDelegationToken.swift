@@ -12,7 +12,7 @@ enum ExpireDelegationTokenHandler {
             return context.respond(ExpireDelegationTokenResponse(.delegationTokenRequestNotAllowed, expiryMs: -1))
         }
         let principal = context.principal
-        let now = context.shard.loop.wallTime
+        let now = context.shard.loop.systemTime
         context.decide { controller, _ in controller.expireDelegationToken(body, by: principal, now: now) }
     }
 }
