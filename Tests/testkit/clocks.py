@@ -32,3 +32,8 @@ class AdjustableClock:
         new = self.path.with_suffix(".new")
         new.write_text(shift)
         new.rename(self.path)
+
+
+def start_with_environment(broker, environment):
+    broker.prefix = ["env", *[f"{name}={value}" for name, value in environment.items()]]
+    broker.start()

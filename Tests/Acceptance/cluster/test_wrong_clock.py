@@ -8,20 +8,15 @@ import pytest
 from testkit import clients, http_api
 from testkit.brokers import StartFailed
 from testkit.cli import call, martlet
-from testkit.clocks import AdjustableClock, shifted_clock
+from testkit.clocks import AdjustableClock, shifted_clock, start_with_environment
 from testkit.clusters import Cluster
 from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 
 
-def start_with(broker, environment):
-    broker.prefix = ["env", *[f"{name}={value}" for name, value in environment.items()]]
-    broker.start()
-
-
 def start_with_clock(broker, shift):
-    start_with(broker, shifted_clock(shift))
+    start_with_environment(broker, shifted_clock(shift))
 
 
 def test_a_broker_does_not_start_until_its_clock_is_corrected(tmp_path):
@@ -75,7 +70,7 @@ def test_two_clocks_that_have_jumped_keep_no_correct_broker_out(tmp_path):
         clock = AdjustableClock(tmp_path / "clock")
         for broker in wrong:
             assert broker.stop() == 0
-            start_with(broker, clock.environment)
+            start_with_environment(broker, clock.environment)
         cluster.heal()
         clock.shift("+30d")
         wait_until(lambda: all("jumped forward" in broker.log_text() for broker in wrong))
@@ -86,7 +81,7 @@ def test_two_clocks_that_have_jumped_keep_no_correct_broker_out(tmp_path):
 def test_what_is_stored_while_the_clock_is_set_back_does_not_expire_early(make_broker, tmp_path):
     clock = AdjustableClock(tmp_path / "clock")
     broker = make_broker(settings=http_api.SETTINGS | {"offsets.retention.check.interval.ms": 100})
-    start_with(broker, clock.environment)
+    start_with_environment(broker, clock.environment)
     clients.create_topic(broker, "stamped", **{"message.timestamp.type": "LogAppendTime"})
     clock.shift("-30d")
     wait_until(lambda: "jumped back" in broker.log_text())

@@ -14,7 +14,7 @@ import kafka.net.sasl.oauth
 import pytest
 
 from testkit import brokers, certificates, wire
-from testkit.clocks import AdjustableClock
+from testkit.clocks import AdjustableClock, start_with_environment
 from testkit.clusters import Cluster
 from testkit.sasl import (
     ANY_TOKEN,
@@ -491,8 +491,7 @@ def test_observed_rules_give_away_no_token(make_broker):
 def test_tokens_expire_in_time_after_the_clock_was_set_back(make_broker, tmp_path):
     clock = AdjustableClock(tmp_path / "clock")
     broker = make_broker(settings=SETTINGS)
-    broker.prefix = ["env", *[f"{name}={value}" for name, value in clock.environment.items()]]
-    broker.start()
+    start_with_environment(broker, clock.environment)
     clock.shift("-30d")
     wait_until(lambda: "jumped back" in broker.log_text())
     bob = Peer(broker).plain("bob")
