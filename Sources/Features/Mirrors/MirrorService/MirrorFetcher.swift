@@ -356,7 +356,8 @@ final class MirrorFetcher {
         let verdict = partition.mirroring.judge(
             header, UnsafeRawBufferPointer(records), at: log, scratch: environment.scratch)
         if partition.mirroring.isFollowing {
-            partition.tombstones.sourceResponded(end: header.highWatermark, at: log, sentAt: sentAt)
+            partition.tombstones.sourceResponded(
+                end: header.highWatermark, localEnd: log.end, hasRecords: !log.isEmpty, sentAt: sentAt)
         }
         // A source that is not known to have the same records yet must not make this cluster delete its own.
         let followsDeletions = settings.followsDeletions && partition.mirroring.isFollowing

@@ -23,9 +23,8 @@ public struct ExportGaps {
         tombstones.retentionMs = retentionMs
         // The first guarantee is committed with the first records, so reading need not wait for it.
         if tombstones.needsFirstGuarantee { tombstones.stored = guaranteeToStore(at: position, now: now) }
-        let log = PartitionMirror.Position(start: hasRecords ? 0 : position, end: position)
         // The consumer of a busy partition has passed `end` by now.
-        tombstones.sourceResponded(end: max(end, position), at: log, sentAt: sentAt)
+        tombstones.sourceResponded(end: max(end, position), localEnd: position, hasRecords: hasRecords, sentAt: sentAt)
     }
 
     /// Notes a record, whether it was committed or aborted.

@@ -67,7 +67,7 @@ public struct PartitionMirror {
     /// The state of the local log.
     public struct Position {
         let start: Int64
-        let end: Int64
+        public let end: Int64
         /// The oldest first.
         let open: [OpenTransaction]
         /// From here on the source still has each tombstone that the log needs.

@@ -42,17 +42,18 @@ public struct TombstoneTracker {
     /// Notes what a fetch has shown.
     ///
     /// - Parameters:
-    ///   - log: the local log before the response is appended.
+    ///   - localEnd: the end of the local log before the response is appended.
+    ///   - hasRecords: whether that log has any.
     ///   - sentAt: when the request was sent. The response may have been under way for any time.
-    public mutating func sourceResponded(end: Int64, at log: PartitionMirror.Position, sentAt: WallTime) {
-        guard stored != nil, end >= log.end else { return }
+    public mutating func sourceResponded(end: Int64, localEnd: Int64, hasRecords: Bool, sentAt: WallTime) {
+        guard stored != nil, end >= localEnd else { return }
         recent = recent.filter { isValid($0, at: sentAt) }
         if let newest = recent.last, let previous = recent.dropLast().last,
             previous.distanceMs(to: newest.timestamp) < spacingMs(after: previous)
         {
             recent.removeLast()
         }
-        let offset = log.isEmpty ? log.end : end
+        let offset = hasRecords ? end : localEnd
         recent.append(TombstoneGuarantee(offset: offset, timestamp: sentAt.timestamp, retentionMs: retentionMs))
     }
 

@@ -26,8 +26,8 @@ struct TombstoneTrackerTests {
 
     @Test func aFirstCopyCountsFromItsFirstRecord() {
         var tracker = begunTracker()
-        tracker.sourceResponded(end: 900, at: .init(start: 0, end: 0), sentAt: time(minute: 500))
-        tracker.sourceResponded(end: 900, at: .init(start: 0, end: 10), sentAt: time(minute: 580))
+        tracker.sourceResponded(end: 900, localEnd: 0, hasRecords: false, sentAt: time(minute: 500))
+        tracker.sourceResponded(end: 900, localEnd: 10, hasRecords: true, sentAt: time(minute: 580))
         #expect(tracker.firstGuaranteedOffset(now: time(minute: 589)) == 0)
         #expect(tracker.firstGuaranteedOffset(now: time(minute: 590)) == 900)
     }
@@ -40,13 +40,13 @@ struct TombstoneTrackerTests {
             let end = minute - lag
             let isCovered = tracker.firstGuaranteedOffset(now: now) <= end
             if minute > 200 { #expect(isCovered == (lag < 90)) }
-            tracker.sourceResponded(end: minute, at: .init(start: 0, end: end), sentAt: now)
+            tracker.sourceResponded(end: minute, localEnd: end, hasRecords: true, sentAt: now)
         }
     }
 
     @Test func aMirrorThatIsUpToDateNeedsNoRetention() {
         var tracker = begunTracker(retentionMinutes: 0)
-        tracker.sourceResponded(end: 10, at: .init(start: 0, end: 10), sentAt: time(minute: 5))
+        tracker.sourceResponded(end: 10, localEnd: 10, hasRecords: true, sentAt: time(minute: 5))
         #expect(tracker.firstGuaranteedOffset(now: time(minute: 5) + .milliseconds(999)) == 10)
         #expect(tracker.firstGuaranteedOffset(now: time(minute: 5) + .seconds(1)) == .max)
     }
@@ -63,7 +63,7 @@ struct TombstoneTrackerTests {
         var tracker = begunTracker()
         let now = time(minute: 1)
         tracker.retentionMs = 1_000 * minuteMs
-        tracker.sourceResponded(end: 10, at: .init(start: 0, end: 10), sentAt: now)
+        tracker.sourceResponded(end: 10, localEnd: 10, hasRecords: true, sentAt: now)
         tracker.stored = tracker.guaranteeToStore(highWatermark: 10, now: now)
         #expect(tracker.stored?.retentionMs == tracker.retentionMs)
         #expect(tracker.guaranteeToStore(highWatermark: 10, now: now) == nil)
@@ -77,7 +77,7 @@ struct TombstoneTrackerTests {
     @Test func onlyWhatTheNextLeaderHasReachedIsStored() {
         var tracker = begunTracker()
         let now = time(minute: 50)
-        tracker.sourceResponded(end: 10, at: .init(start: 0, end: 10), sentAt: now)
+        tracker.sourceResponded(end: 10, localEnd: 10, hasRecords: true, sentAt: now)
         #expect(tracker.guaranteeToStore(highWatermark: 9, now: now) == nil)
         #expect(tracker.guaranteeToStore(highWatermark: 10, now: now)?.timestamp == now.timestamp)
     }
@@ -88,7 +88,7 @@ struct TombstoneTrackerTests {
         var writes = 0
         for second in Int64(1)...10_800 {
             let now = WallTime(timestamp: second * 1_000)
-            tracker.sourceResponded(end: 10, at: .init(start: 0, end: 10), sentAt: now)
+            tracker.sourceResponded(end: 10, localEnd: 10, hasRecords: true, sentAt: now)
             guard let due = tracker.guaranteeToStore(highWatermark: 10, now: now) else { continue }
             tracker.stored = due
             writes += 1
