@@ -559,7 +559,9 @@ def test_a_member_leaves_later_records_to_the_next_run(make_broker, isolation):
 def test_what_was_printed_before_a_registry_failed_is_not_read_again(broker, options):
     framed = "\0\0\0\0\1x\n"
     ok(broker, "topic", "create", "orders", "--partitions", "1")
-    ok(broker, "config", "set", "--group", "steps", "share.auto.offset.reset=earliest")
+    if "--share" in options:
+        # This reserves the name for a share group.
+        ok(broker, "config", "set", "--group", "steps", "share.auto.offset.reset=earliest")
     ok(broker, "produce", "orders", input="plain\n" + framed)
     command = ["consume", "orders", "--group", "steps", *options]
     failed = martlet(*command, "--decode", "--registry", f"http://127.0.0.1:{reserve_port()}", broker=broker)
