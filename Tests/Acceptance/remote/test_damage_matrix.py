@@ -58,6 +58,8 @@ BROKER_SETTINGS = backups.QUICK_CLEANING | {
     "martlet.wal.max.bytes": 4 << 20,
     "log.cleaner.dedupe.buffer.size": 1 << 20,
 }
+# With a buffer, the newest records would not be in the segments that a trial damages and reads.
+NO_WRITE_BUFFER = {"martlet.wal.buffer.bytes": 0}
 QUICK_RETRIES = {"retry.backoff.ms": 20, "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 200, "log_level": 0}
 
 Record = collections.namedtuple("Record", "offset key value")
@@ -124,12 +126,11 @@ class Trial:
     def run(self, folder, server):
         """Leaves what went wrong in the cells. The folder stays if anything did."""
         backup = backups.Backup(f"s3://{BUCKET}/{os.urandom(4).hex()}", server.endpoint, interval_ms=HOUR_MS)
-        settings = backup.settings | BROKER_SETTINGS
-        if self.cells[0].kind != WRITE_AHEAD_LOG:
-            # Otherwise the newest segments would still be in memory at the kill.
-            settings["martlet.wal.buffer.bytes"] = 0
-        self.cluster = Cluster(folder, settings)
+        self.cluster = Cluster(folder, backup.settings | BROKER_SETTINGS | NO_WRITE_BUFFER)
         self.victim, *self.others = self.cluster.brokers
+        if self.cells[0].kind == WRITE_AHEAD_LOG:
+            # Until the kill, the newest records are to be only in the write-ahead log.
+            del self.victim.settings["martlet.wal.buffer.bytes"]
         try:
             with self.cluster:
                 self.create_topics()
@@ -308,6 +309,7 @@ class Trial:
             for cell in cells:
                 cell.applied = applied
 
+        self.victim.settings |= NO_WRITE_BUFFER
         with concurrent.futures.ThreadPoolExecutor() as pool:
             start = pool.submit(self.victim.start)
             # A broker that knows of its damage may wait for the others.
