@@ -194,8 +194,17 @@ package final class BackupModelRun: TimedModelRun {
             try passSome()
             let (store, point) = try backup.checkpoint(site)
             try passSome()
-            return (store, try restores.begin(from: point))
+            do {
+                return (store, try restores.begin(from: point))
+            } catch let obstacle as NotYet {
+                driver.note(obstacle.reason)
+                guard !obstacle.reason.contains("is damaged") else { throw ModelFailure("bucket: \(obstacle.reason)") }
+                // The coordinators' logs grow, until reading them for all topics takes longer than any point lasts.
+                backup.halveLatency()
+                throw obstacle
+            }
         }
+        backup.repair()
         let faults: [Operation] = [.kill, .losePower, .pause, .etcdAway, .longOutage]
         for fault in faults.shuffled(using: &generator).prefix(2) {
             try perform(fault)

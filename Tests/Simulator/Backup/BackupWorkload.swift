@@ -64,6 +64,9 @@ final class BackupWorkload {
         bucket.state.change { [faults] in $0.faults = faults }
     }
 
+    /// Lasts until `repair`.
+    func halveLatency() { bucket.state.change { $0.longestLatencyMs /= 2 } }
+
     func repair() {
         bucket.state.change { state in
             state.faults = BucketModel.Faults()

@@ -157,7 +157,7 @@ public final class Bucket {
             if points.retained.contains(point.name) { return completion(.success(())) }
             // Garbage collection could not read the manifests of this pin, and would stop for ever.
             deleteWithDuplicates([key] + dependents) { _ in
-                completion(.failure(.other("the restore point \(point.name) has just expired: run the command again")))
+                completion(.failure(.justExpired(point.name)))
             }
         }
         let pinned = orFail(completion) { [self] in listPoints(of: store, completion: listed) }
@@ -223,5 +223,11 @@ extension ObjectRange {
     /// Compares the bytes of this range with its checksum.
     func verify(_ bytes: [UInt8]) -> Result<[UInt8], RemoteError> {
         bytes.checksum == checksum ? .success(bytes) : .failure(.damaged(object.key, reason: "is corrupt"))
+    }
+}
+
+extension RemoteError {
+    static func justExpired(_ point: PointName) -> RemoteError {
+        .other("the restore point \(point) has just expired: run the command again")
     }
 }

@@ -69,8 +69,18 @@ struct TopicRestorePlanner {
         warnings += damagedPoints.filter { $0 > point }.sorted().map { "The newer point \($0) cannot be read." }
         let read = orFail(completion) { (backup: TopicBackup) in checkGroups(of: backup, historyWarnings: warnings) }
         restores.readBackup(of: request.topic, at: point, in: store, allowsDamage: request.allowsDamage) { result in
-            read(result.mapError { $0.isDamage ? Self.refusal(of: point, damage: $0) : $0 })
+            guard case .failure(let error) = result, error.isDamage else { return read(result) }
+            refuse(point, damage: error)
         }
+    }
+
+    /// The point is not pinned yet. If it has expired meanwhile, garbage collection explains its missing objects.
+    private func refuse(_ point: PointName, damage: RemoteError) {
+        let listed = orFail(completion) { (points: PointList) in
+            let isRetained = points.retained.contains(point)
+            completion(.failure(isRetained ? Self.refusal(of: point, damage: damage) : .justExpired(point)))
+        }
+        bucket.listPoints(of: store, completion: listed)
     }
 
     private func checkGroups(of backup: TopicBackup, historyWarnings: [String]) {
