@@ -189,22 +189,17 @@ package final class BackupModelRun: TimedModelRun {
 
     private func restoreTopics() throws {
         let restores = TopicRestoreWorkload(site: site, driver: driver)
-        let (store, copies) = try driver.eventually("beginning to restore topics") {
+        let (store, copies) = try backup.retryRestore("beginning to restore topics") {
             try restores.deleteCopies()
             try passSome()
             let (store, point) = try backup.checkpoint(site)
             try passSome()
             do {
                 return (store, try restores.begin(from: point))
-            } catch let obstacle as NotYet {
-                driver.note(obstacle.reason)
-                guard !obstacle.reason.contains("is damaged") else { throw ModelFailure("bucket: \(obstacle.reason)") }
-                // The coordinators' logs grow, until reading them for all topics takes longer than any point lasts.
-                backup.halveLatency()
-                throw obstacle
+            } catch let obstacle as NotYet where obstacle.reason.contains("is damaged") {
+                throw ModelFailure("bucket: \(obstacle.reason)")
             }
         }
-        backup.repair()
         let faults: [Operation] = [.kill, .losePower, .pause, .etcdAway, .longOutage]
         for fault in faults.shuffled(using: &generator).prefix(2) {
             try perform(fault)

@@ -64,9 +64,6 @@ final class BackupWorkload {
         bucket.state.change { [faults] in $0.faults = faults }
     }
 
-    /// Lasts until `repair`.
-    func halveLatency() { bucket.state.change { $0.longestLatencyMs /= 2 } }
-
     func repair() {
         bucket.state.change { state in
             state.faults = BucketModel.Faults()
@@ -86,6 +83,17 @@ final class BackupWorkload {
     }
 
     // MARK: Commands
+
+    /// Repeats the beginning of a restore, each time with a faster bucket. In a long run the logs grow, until preparing
+    /// a restore takes longer than a short window keeps its point.
+    func retryRestore<Value>(_ what: String, _ attempt: () throws -> Value) throws -> Value {
+        let latencyMs = bucket.state.change { $0.longestLatencyMs }
+        defer { bucket.state.change { $0.longestLatencyMs = latencyMs } }
+        return try driver.eventually(what) {
+            defer { bucket.state.change { $0.longestLatencyMs = max($0.longestLatencyMs / 2, 1) } }
+            return try attempt()
+        }
+    }
 
     /// Does what `martlet remote checkpoint` does.
     @discardableResult
@@ -159,7 +167,7 @@ final class BackupWorkload {
     /// Restores a complete point of the past, and checks that it shows one instant. The original goes on meanwhile.
     func checkEarlierPoint(of site: Site, history: Shared<RecordHistory>) throws {
         let store = try checkpoint(site).store
-        let restored: Site = try driver.eventually("restoring") {
+        let restored: Site = try retryRestore("restoring") {
             let points: PointList = try onBucket(from: site) { $0.listPoints(of: store, completion: $1) }
             guard let point = points.retained.filter(\.isComplete).randomElement(using: &generator) else {
                 throw ModelFailure("bucket: no complete point is left")
@@ -177,7 +185,7 @@ final class BackupWorkload {
     func checkNewestPoint(of site: Site, history: Shared<RecordHistory>, _ check: (Site) throws -> Void = { _ in })
         throws
     {
-        var restored: Site = try driver.eventually("restoring") {
+        var restored: Site = try retryRestore("restoring") {
             let (store, point) = try checkpoint(site)
             return try restore(point, of: store, site: site)
         }
@@ -187,7 +195,7 @@ final class BackupWorkload {
                 // Its first points refer to objects of the original's store.
                 let first = restored
                 defer { first.end() }
-                restored = try driver.eventually("restoring again") {
+                restored = try retryRestore("restoring again") {
                     let (store, point) = try checkpoint(first)
                     return try restore(point, of: store, site: first)
                 }
