@@ -271,7 +271,11 @@ final class PartitionTruncation {
     }
 
     private func finish(_ isTruncated: Bool) {
-        if isTruncated, dropsRecords { hosted.replica.logWasCut() }
+        if isTruncated, dropsRecords {
+            hosted.replica.logWasCut()
+            // Fetched batches may have been removed before their sync. Their fetcher would wait for it for ever.
+            hosted.following.failAll()
+        }
         completion(isTruncated)
         let queries = hosted.status.postponedQueries
         hosted.status.postponedQueries = []

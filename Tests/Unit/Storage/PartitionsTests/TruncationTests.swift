@@ -55,6 +55,17 @@ import Testing
         #expect(try offsets() == 500..<502)
     }
 
+    /// A replica that is being added is emptied in a new leader epoch, while its last fetch waits for a slow disk.
+    @Test func nobodyWaitsForTheSyncOfRemovedBatches() throws {
+        try append(30)
+        let outcomes: [Bool] = try host.wait { hosted, reply in
+            var outcomes: [Bool] = []
+            hosted.following.wait(for: 30) { isStored in outcomes.append(isStored) }
+            hosted.follower.restart(at: 0) { _ in reply(outcomes) }
+        }
+        #expect(outcomes == [false])
+    }
+
     /// The leader has deleted the first records of the batch that it sends.
     @Test func aFollowerBeginsWithAWholeBatch() throws {
         let isEmpty: Bool = try host.wait { hosted, reply in hosted.follower.restart(at: 15, completion: reply) }
