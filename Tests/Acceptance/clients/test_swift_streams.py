@@ -226,6 +226,8 @@ def test_results_are_exact_over_fifty_kills(tmp_path):
                 producer.produce("t-numbers", struct.pack(">q", number), f"k{number % 97}", timestamp=number)
                 expected_sums[f"k{number % 97} {number // 1000 * 1000}"] += number
             written += count
+            # Delivered records count against the producer's queue until it is polled.
+            producer.poll(0)
 
         def write_until_progress():
             """It returns while the workers are busy, at a random point of their commit interval."""
