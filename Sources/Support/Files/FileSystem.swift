@@ -23,6 +23,14 @@ public protocol FileSystem: Sendable {
     func space(_ path: String) throws(FileError) -> (total: Int64, usable: Int64)
     /// How many threads `mapConcurrently` may use. It is 1 by default, so that a model of a disk is deterministic.
     var concurrency: Int { get }
+    /// Files that change from now on get at least this time, in milliseconds since 1970, even if the system's clock is
+    /// behind. It does not block.
+    func setEarliestModificationTime(_ timestamp: Int64)
+}
+
+extension FileSystem {
+    /// A model of a disk has a clock of its own.
+    public func setEarliestModificationTime(_ timestamp: Int64) {}
 }
 
 /// An open file. Closed when the last reference goes, so that a reader keeps a deleted file's bytes.

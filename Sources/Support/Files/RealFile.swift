@@ -5,9 +5,11 @@ import Glibc
 final class RealFile: File {
     let path: String
     private let number: Int32
+    private let clock: ModificationClock
 
-    init(path: String, owning descriptor: Int32) {
+    init(path: String, owning descriptor: Int32, clock: ModificationClock) {
         self.path = path
+        self.clock = clock
         number = descriptor
     }
 
@@ -62,6 +64,7 @@ final class RealFile: File {
     func bypassPageCache() { _ = martlet_set_direct(number, true) }
 
     func write(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) -> Int {
+        defer { clock.correctTime(of: number) }
         do {
             return try writeOnce(pieces, at: position)
         } catch {
@@ -92,10 +95,12 @@ final class RealFile: File {
     }
 
     func truncate(to size: Int64) throws(FileError) {
+        defer { clock.correctTime(of: number) }
         _ = try call("ftruncate", path) { ftruncate(number, off_t(size)) }
     }
 
     func allocate(at position: Int64, count: Int64) throws(FileError) {
+        defer { clock.correctTime(of: number) }
         do {
             _ = try call("fallocate", path) {
                 martlet_fallocate_keep_size(number, off_t(position), off_t(count))

@@ -3,9 +3,13 @@ import Glibc
 
 /// The file system of this Linux machine.
 public struct RealFileSystem: FileSystem {
+    private let clock = ModificationClock()
+
     public init() {}
 
     public var concurrency: Int { 8 }
+
+    public func setEarliestModificationTime(_ timestamp: Int64) { clock.setEarliest(timestamp) }
 
     public func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any File {
         let flags: Int32 =
@@ -21,7 +25,7 @@ public struct RealFileSystem: FileSystem {
         // name is in its cache.
         if mode == .readWrite { _ = access(path, F_OK) }
         let descriptor = try call("open", path) { Glibc.open(path, flags | O_CLOEXEC, permissions) }
-        return RealFile(path: path, owning: descriptor)
+        return RealFile(path: path, owning: descriptor, clock: clock)
     }
 
     public func createDirectory(_ path: String) throws(FileError) {

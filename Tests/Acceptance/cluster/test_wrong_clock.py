@@ -1,15 +1,18 @@
 """Brokers have wrong clocks."""
 
+import contextlib
 import json
 import time
 
 import pytest
 
-from testkit import clients, http_api
+from testkit import clients, http_api, wire
 from testkit.brokers import StartFailed
 from testkit.cli import call, martlet
 from testkit.clocks import AdjustableClock, shifted_clock, start_with_environment
 from testkit.clusters import Cluster
+from testkit.raw import Raw
+from testkit.record_batches import build_batch
 from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
@@ -95,3 +98,26 @@ def test_what_is_stored_while_the_clock_is_set_back_does_not_expire_early(make_b
     wait_until(lambda: "believed again" in broker.log_text())
     assert record["timestamp"] / 1000 > time.time() - 86_400
     assert call(broker, *read) == ""
+
+
+def test_records_without_timestamps_keep_their_age_through_a_clock_that_is_set_back(make_broker, tmp_path):
+    # A test cannot shift the clock by which the kernel dates files. So that clock is the wrong one here.
+    right, wrong = "+30d", "+0d"
+    clock = AdjustableClock(tmp_path / "clock")
+    clock.shift(right)
+    broker = make_broker(settings={"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 200})
+    start_with_environment(broker, clock.environment)
+    clients.create_topic(broker, "kept")
+    clients.create_topic(broker, "expired", **{"retention.ms": "1"})
+    clock.shift(wrong)
+    with contextlib.closing(Raw(broker)) as raw:
+        raw.send("Produce", 8, **wire.produce_values("kept", {0: build_batch(["record"], timestamp=-1)}))
+        assert raw.receive_produce()[0] == 0
+    assert broker.stop() == 0
+
+    clock.shift(right)
+    broker.start()
+    # This deletion shows that the broker has checked its retention.
+    martlet("produce", "expired", broker=broker, input="record\n", status=0)
+    wait_until(lambda: not (broker.data / "expired-0/00000000000000000000.log").exists())
+    assert call(broker, "consume", "kept", "--from", "beginning", "--until-end", "--format", "{value}") == "record\n"

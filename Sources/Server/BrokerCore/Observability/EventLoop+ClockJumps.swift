@@ -1,7 +1,14 @@
+import MartletFiles
 import MartletLogging
 import MartletRuntime
 
 extension EventLoop {
+    /// From now on, files get the time that the broker believes while the system's clock is behind it.
+    func provideTime(to fileSystem: any FileSystem) {
+        fileSystem.setEarliestModificationTime(wallTime.timestamp)
+        self.repeat(every: .seconds(1)) { [unowned self] in fileSystem.setEarliestModificationTime(wallTime.timestamp) }
+    }
+
     /// Logs from now on when the wall clock jumps, and when it is believed again.
     func logClockJumps() {
         let log = Logger(label: "broker")

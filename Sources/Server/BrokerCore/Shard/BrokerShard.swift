@@ -79,6 +79,7 @@ package final class BrokerShard {
         partitions.startMaintenance()
         if mesh.index == 0 {
             loop.logClockJumps()
+            loop.provideTime(to: partitions.environment.fileSystem)
             auditTopic = view.configurationAtStart.settings.auditTopic.map { AuditTopic($0, shard: self) }
             environment.access.audit.queues = auditSinks.map { AuditQueue($0, loop: loop) }
         }
