@@ -57,8 +57,10 @@ extension ClusterDirectory {
         var silentHosts: [String] = []
         for host in Set(etcdHosts + inventory.replacedEtcdHosts).sorted() {
             let endpoint = HostPort(host: host, port: ClusterInventory.Machine.etcdClientPort)
-            let hasResponded = try etcd.only(endpoint).checkThatNoBrokerUsesIt()
-            if !hasResponded { silentHosts.append(host) }
+            let member = etcd.only(endpoint)
+            let statuses = member.readStatuses()
+            try member.checkThatNoBrokerUsesIt(statuses: statuses)
+            if statuses.isEmpty { silentHosts.append(host) }
         }
         if silentHosts.count > etcdHosts.count / 2 { try confirmStopped(silentHosts) }
         inventory.wasEtcdReset = true

@@ -37,16 +37,19 @@ package struct EtcdAdmin {
         try call { ClusterFounding($0, prefix: settings.address.prefix).found(clusterID: id, completion: $1) }
     }
 
+    /// The status of each endpoint that responds.
+    func readStatuses() -> [JSON] {
+        settings.address.endpoints.compactMap { try? only($0).post("maintenance/status", [:]) }
+    }
+
+    /// - Parameter statuses: the result of `readStatuses`. Without any, nothing can be checked.
     /// - Throws: if etcd has a majority and the cluster, and brokers hold leases there. Also if it has a leader and cannot
     ///   be read: an etcd that is too slow for this command, or refuses it, may still serve brokers.
-    /// - Returns: false if no endpoint responds, so that nothing could be checked.
-    @discardableResult
-    func checkThatNoBrokerUsesIt() throws -> Bool {
-        let statuses = settings.address.endpoints.compactMap { try? only($0).post("maintenance/status", [:]) }
-        guard !statuses.isEmpty else { return false }
+    func checkThatNoBrokerUsesIt(statuses: [JSON]) throws {
+        guard !statuses.isEmpty else { return }
         let hasLeader = statuses.contains { $0["leader"] != nil }
         // A read waits for an election that is under way.
-        guard hasLeader || isAccessible, try isUsedByBrokers() else { return true }
+        guard hasLeader || isAccessible, try isUsedByBrokers() else { return }
         throw SetupError(
             "etcd has a majority, and brokers use it, so it is not reset. 'martlet machine install' replaces a single member, "
                 + "and 'martlet cluster finish' takes back an earlier reset")

@@ -75,7 +75,7 @@ struct EtcdMemberInstallation {
                         + "check that the folder is the newest. If two have lost their data, 'martlet etcd reset' makes a new etcd"
                 )
             }
-            try etcd.checkThatNoBrokerUsesIt()
+            try etcd.checkThatNoBrokerUsesIt(statuses: etcd.readStatuses())
             return .form
         }
         for predecessor in predecessors(among: members) { try checkRemoval(of: predecessor) }

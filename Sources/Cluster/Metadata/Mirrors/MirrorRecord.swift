@@ -85,9 +85,7 @@ extension MirrorRecord {
             writer.write(Kind.tombstoneGuarantee.rawValue)
             writer.write(id)
             writer.write(partition)
-            writer.write(guarantee.offset)
-            writer.write(guarantee.timestamp)
-            writer.write(guarantee.retentionMs)
+            guarantee.encode(into: &writer)
         }
     }
 
@@ -112,11 +110,7 @@ extension MirrorRecord {
         case .schemaOrigins: self = try .schemaOrigins(mirror: cursor.field(), cursor.field())
         case .tombstoneRetention: self = try .tombstoneRetention(cursor.uuid(), milliseconds: cursor.int64())
         case .tombstoneGuarantee:
-            let id = try cursor.uuid()
-            let partition = try cursor.int32()
-            let guarantee = try TombstoneGuarantee(
-                offset: cursor.int64(), timestamp: cursor.int64(), retentionMs: cursor.int64())
-            self = .tombstoneGuarantee(id, partition: partition, guarantee)
+            self = try .tombstoneGuarantee(cursor.uuid(), partition: cursor.int32(), TombstoneGuarantee(from: &cursor))
         case nil: throw .unsupportedVersion
         }
     }

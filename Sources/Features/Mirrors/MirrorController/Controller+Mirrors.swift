@@ -155,23 +155,28 @@ extension Controller {
 
 /// New notes or a new guarantee of a mirrored partition, by its leader.
 public struct MirroredPartitionUpdate: Sendable {
+    public enum Change: Sendable {
+        case notes(MirroredPartitionState)
+        case guarantee(TombstoneGuarantee)
+    }
+
+    let change: Change
     let topicID: UUID
     let partition: Int32
     let leaderEpoch: LeaderEpoch
-    let record: MirrorRecord
 
-    public init(_ notes: MirroredPartitionState, topicID: UUID, partition: Int32, leaderEpoch: LeaderEpoch) {
-        record = .notes(topicID, partition: partition, notes)
+    public init(_ change: Change, topicID: UUID, partition: Int32, leaderEpoch: LeaderEpoch) {
+        self.change = change
         self.topicID = topicID
         self.partition = partition
         self.leaderEpoch = leaderEpoch
     }
 
-    public init(_ guarantee: TombstoneGuarantee, topicID: UUID, partition: Int32, leaderEpoch: LeaderEpoch) {
-        record = .tombstoneGuarantee(topicID, partition: partition, guarantee)
-        self.topicID = topicID
-        self.partition = partition
-        self.leaderEpoch = leaderEpoch
+    var record: MirrorRecord {
+        switch change {
+        case .notes(let notes): .notes(topicID, partition: partition, notes)
+        case .guarantee(let guarantee): .tombstoneGuarantee(topicID, partition: partition, guarantee)
+        }
     }
 }
 

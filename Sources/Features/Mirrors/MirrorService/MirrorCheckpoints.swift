@@ -81,12 +81,9 @@ final class MirrorCheckpoints {
         let isAwaited = partitions.contains(where: \.tombstones.needsFirstGuarantee)
         guard !isStoringGuarantees, isAwaited || loop.now >= nextRenewal else { return }
         let updates = partitions.compactMap { partition -> MirroredPartitionUpdate? in
-            let hosted = partition.hosted
             let due = partition.tombstones.guaranteeToStore(
-                highWatermark: hosted.replica.highWatermark, now: loop.wallTime)
-            guard let due else { return nil }
-            return MirroredPartitionUpdate(
-                due, topicID: hosted.topicID, partition: hosted.id.partition, leaderEpoch: hosted.replica.leaderEpoch)
+                highWatermark: partition.hosted.replica.highWatermark, now: loop.wallTime)
+            return due.map { partition.makeUpdate(.guarantee($0)) }
         }
         guard !updates.isEmpty else { return }
         nextRenewal = loop.now + Self.renewalInterval
@@ -105,12 +102,8 @@ final class MirrorCheckpoints {
         guard !partition.isChanging else { return }
         var checkpoint = partition.checkpoint
         body(&checkpoint)
-        let hosted = partition.hosted
-        let update = MirroredPartitionUpdate(
-            checkpoint, topicID: hosted.topicID, partition: hosted.id.partition, leaderEpoch: hosted.replica.leaderEpoch
-        )
         partition.isChanging = true
-        pending.append((partition, update))
+        pending.append((partition, partition.makeUpdate(.notes(checkpoint))))
         if pending.count == 1 { loop.perform { [self] in propose() } }
     }
 
@@ -123,5 +116,12 @@ final class MirrorCheckpoints {
         } completion: { _ in
             for partition in partitions { partition.isChanging = false }
         }
+    }
+}
+
+extension MirroredPartition {
+    fileprivate func makeUpdate(_ change: MirroredPartitionUpdate.Change) -> MirroredPartitionUpdate {
+        MirroredPartitionUpdate(
+            change, topicID: hosted.topicID, partition: hosted.id.partition, leaderEpoch: hosted.replica.leaderEpoch)
     }
 }

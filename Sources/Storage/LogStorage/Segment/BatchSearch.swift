@@ -72,8 +72,11 @@ struct BatchSearch {
         if let whole = try Self.wholeBatch(in: file, at: position, to: end) { return position + Int64(whole.totalSize) }
         let header = MutableBuffer(uninitializedCount: RecordBatchHeader.size)
         guard try file.read(into: header.bytes, at: position, .blocking) == header.count else { return nil }
-        let length = UInt32(bigEndian: header.bytes.loadUnaligned(fromByteOffset: 8, as: UInt32.self))
-        let stated = UInt32(bigEndian: header.bytes.loadUnaligned(fromByteOffset: 17, as: UInt32.self))
+        func field(at position: Int) -> UInt32 {
+            UInt32(bigEndian: header.bytes.loadUnaligned(fromByteOffset: position, as: UInt32.self))
+        }
+        let length = field(at: RecordBatchHeader.lengthPosition)
+        let stated = field(at: RecordBatchHeader.checksumPosition)
         for bit in 0..<UInt32.bitWidth {
             guard let batchEnd = try plausibleEnd(ofBatchAt: position, length: length ^ (1 << bit)) else { continue }
             if try Self.checksum(in: file, ofBatchAt: position..<batchEnd) == stated { return batchEnd }
@@ -145,7 +148,10 @@ extension BatchSearch {
             let count = try file.read(
                 into: UnsafeMutableRawBufferPointer(rebasing: window.bytes[..<wanted]), at: windowStart, .blocking)
             guard count >= RecordBatchHeader.size else { return nil }
-            for offset in 0...(count - RecordBatchHeader.size) where window.bytes[offset + 16] == 2 {
+            for offset in 0...(count - RecordBatchHeader.size) {
+                guard window.bytes[offset + RecordBatchHeader.magicPosition] == RecordBatchHeader.magic else {
+                    continue
+                }
                 let bytes = UnsafeRawBufferPointer(rebasing: window.bytes[offset..<count])
                 let candidate = windowStart + Int64(offset)
                 guard let header = RecordBatchHeader(plausible: bytes), header.baseOffset >= offsets.lowerBound,

@@ -126,6 +126,10 @@ struct BatchWalker: ~Copyable {
 }
 
 extension RecordBatchHeader {
+    /// The positions of the fields that are read from a header that may be damaged.
+    static let lengthPosition = 8
+    static let magicPosition = 16
+    static let checksumPosition = 17
     /// The position of the first byte that the checksum covers.
     static let checksummedFrom = 21
 

@@ -337,7 +337,7 @@ struct MirrorTests {
 
         let guarantee = TombstoneGuarantee(offset: 1, timestamp: 2, retentionMs: 5)
         let update = MirroredPartitionUpdate(
-            guarantee, topicID: topic.id, partition: 0, leaderEpoch: topic.partitions[0].leaderEpoch)
+            .guarantee(guarantee), topicID: topic.id, partition: 0, leaderEpoch: topic.partitions[0].leaderEpoch)
         try cluster.take(cluster.controller.note([update]).records)
         try cluster.align([source("t", settings: ["cleanup.policy": "delete", "delete.retention.ms": "5"])])
         #expect(cluster.image.mirrors.tombstoneRetentionMs(of: topic.id) == .max)
@@ -353,7 +353,7 @@ struct MirrorTests {
             notes.end = MirrorEnd(offset: offset, sourceEndOffset: -1, openTransactions: [])
             try cluster.take(
                 cluster.controller.note([
-                    MirroredPartitionUpdate(notes, topicID: topic.id, partition: 0, leaderEpoch: epoch)
+                    MirroredPartitionUpdate(.notes(notes), topicID: topic.id, partition: 0, leaderEpoch: epoch)
                 ])
                 .records)
             return cluster.controller.image.mirrors.firstOwnOffset(of: topic.id, 0)

@@ -53,10 +53,7 @@ public struct ExportJournal {
         table.storedPages = try table.firstPage..<table.firstPage + cursor.offset()
         for number in table.storedPages { try table.pages.append(RangePage(stored: values["\(key)/\(number)"] ?? [])) }
         let hasGuarantee = version >= 2 ? try cursor.bool() : false
-        if hasGuarantee {
-            table.tombstoneGuarantee = try TombstoneGuarantee(
-                offset: cursor.int64(), timestamp: cursor.int64(), retentionMs: cursor.int64())
-        }
+        if hasGuarantee { table.tombstoneGuarantee = try TombstoneGuarantee(from: &cursor) }
         table.newest = try cursor.ranges()
         guard table.newest.last.map({ $0.sourceEnd <= table.position && $0.targetEnd == table.targetEnd }) ?? true
         else { throw .invalidNumber }
@@ -78,11 +75,7 @@ extension OffsetTable {
         head.write(targetId)
         for number in [position, targetEnd, knownFrom, firstPage, Int64(pages.count)] { head.writeVarlong(number) }
         head.write(tombstoneGuarantee != nil)
-        if let tombstoneGuarantee {
-            head.write(tombstoneGuarantee.offset)
-            head.write(tombstoneGuarantee.timestamp)
-            head.write(tombstoneGuarantee.retentionMs)
-        }
+        tombstoneGuarantee?.encode(into: &head)
         head.write(ranges: newest)
         var entries: [ExportJournal.Entry] = numbers.clamped(to: storedPages.upperBound..<Int64.max).map {
             ("\(key)/\($0)", pages[Int($0 - firstPage)].bytes)
