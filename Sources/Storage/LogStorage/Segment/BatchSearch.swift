@@ -29,6 +29,11 @@ struct BatchSearch {
         var start = damageEnd ?? position + 1
         while let candidate = try Self.nextBatch(in: file, from: start, to: end, offsets: offsets) {
             if candidate.position == damageEnd { return candidate }
+            // The damaged batch had at least one offset. Without a damaged offset, no reader would stop there.
+            guard candidate.header.baseOffset > offsets.lowerBound else {
+                start = candidate.position + Int64(candidate.header.totalSize)
+                continue
+            }
             guard let chainBreak = try breakInChain(from: candidate) else { return candidate }
             start = chainBreak
         }

@@ -55,6 +55,13 @@ struct InnerBatchTests {
         }
     }
 
+    @Test(arguments: [true, false]) func anInnerBatchDoesNotHideALostSector(isClean: Bool) throws {
+        let batches = try served(value: Array(inner(at: 2).dropLast()), isClean: isClean) {
+            $0.replaceSubrange(0..<512, with: repeatElement(0, count: 512))
+        }
+        #expect(batches == Self.intact)
+    }
+
     @Test func theBatchesBetweenALostSectorAndATornWriteStay() throws {
         let batches = try served(value: inner(at: 3), isClean: false) { bytes in
             bytes.replaceSubrange(0..<512, with: repeatElement(0, count: 512))

@@ -146,10 +146,10 @@ struct RepeatedRecoveryTests {
     /// The empty file of a roll that was taken back seems to end the segment in front of it.
     @Test(arguments: [true, false]) func aLeftoverDoesNotHideWhatStandsBehindDamage(isClean: Bool) throws {
         let garbage = [UInt8](repeating: 0xA5, count: 100)
-        let log = Self.batch(at: 0, count: 5) + garbage + Self.batch(at: 5, count: 5)
+        let log = Self.batch(at: 0, count: 5) + garbage + Self.batch(at: 6, count: 4)
         try check(
             [0: log, 3: []], isClean: isClean, recoveryPoint: 10,
-            served: ServedLog(start: 0, end: 10, batches: [0...4, 5...9]))
+            served: ServedLog(start: 0, end: 10, batches: [0...4, 6...9]))
     }
 
     @Test func damageBehindALeftoverTakesTheOffsetsUpToTheRecoveryPoint() throws {
