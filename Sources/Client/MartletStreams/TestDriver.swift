@@ -62,7 +62,7 @@ public final class TestDriver {
 
     /// Lets time pass, and fires the timers of the wall clock.
     ///
-    /// - Throws: `processing`.
+    /// - Throws: `processing`; `invalidTopology` if a timer emits a result before a window.
     public func advanceWallClock(by duration: Duration) async throws {
         wallClock += duration / .seconds(1)
         try await processAll()

@@ -15,7 +15,7 @@ extension RecordStream {
         merge: @escaping (inout Result, Result) async throws -> Void
     ) -> WindowedTable<Key, Result> {
         let name = store.store.name
-        let index = addStore(named: name)
+        let index = addWindowedStore(named: name)
         let codec = StoreCodec(store.store, applicationID: plan.applicationID)
         let gap = plan.milliseconds(store.gap, of: "the gap of \(name)", minimum: .milliseconds(1))
         let retention = gap + plan.milliseconds(store.grace, of: "the grace of \(name)")
@@ -47,7 +47,8 @@ extension RecordStream {
             }
             try await next.forward(Windowed(key: key, startMs: start, endMs: end), result, at: timestamp, in: task)
         }
-        let finalResults: RecordStream<Windowed<Key>, Result> = makeStream(keepsKey: false)
+        let delayed = DelayedResults("the final results of \(name)")
+        let finalResults: RecordStream<Windowed<Key>, Result> = makeStream(keepsKey: false, adding: [delayed])
         let next = finalResults.node
         plan.onDueEntry(in: index) { slot, task in
             var open = try StoredWindow.sessions(in: slot.current)

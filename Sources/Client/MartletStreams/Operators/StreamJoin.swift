@@ -13,6 +13,9 @@ extension RecordStream {
 
     /// As the inner join of two streams. A record of this stream that finds no match is combined with nil, once the
     /// stream time has passed its window and the grace period.
+    ///
+    /// The result cannot lead through a repartitioning to a window, a session or another join of two streams.
+    /// See <doc:TimeAndJoins>.
     public func leftJoin<Other, Output>(
         _ other: RecordStream<Key, Other>, in store: JoinStore<Key, Value, Other>,
         _ combine: @escaping (Value, Other?) async throws -> Output
@@ -38,7 +41,9 @@ extension RecordStream {
         leftAlone: ((Value) async throws -> Output)?, rightAlone: ((Other) async throws -> Output)?
     ) -> RecordStream<Key, Output> {
         plan.connect(source, other.source)
-        let output: RecordStream<Key, Output> = makeStream()
+        let isInner = leftAlone == nil && rightAlone == nil
+        let delayed = isInner ? [] : [DelayedResults("the records without a match in \(store.name)")]
+        let output: RecordStream<Key, Output> = makeStream(adding: delayed)
         let window = JoinWindow(
             within: plan.milliseconds(store.within, of: "the window of \(store.name)"),
             grace: plan.milliseconds(store.grace, of: "the grace of \(store.name)"))
@@ -97,7 +102,7 @@ private struct JoinSide<Key: Sendable, Value: Sendable, Output> {
         codec = StoreCodec(store, applicationID: stream.plan.applicationID)
         // Watermarks advance in this order, so a waiting record is gone before the count of its period.
         unmatched = alone.map { (store: stream.addStore(named: "\(store.name)-unmatched"), combine: $0) }
-        records = stream.addStore(named: store.name)
+        records = stream.addWindowedStore(named: store.name)
         stream.plan.onDueEntry(in: records, removeExpired)
         if let unmatched { stream.plan.onDueEntry(in: unmatched.store, forwardUnmatched) }
     }

@@ -29,7 +29,8 @@ extension RecordStream {
     ///   - store: keeps the states.
     ///   - clock: which time makes the timers fire.
     ///   - onRecord: handles a record.
-    ///   - onTimer: handles a timer. It may set the timer again, to a later time.
+    ///   - onTimer: handles a timer. It may set the timer again, to a later time. If it emits a result that could make
+    ///     records late for a window, the application stops with `invalidTopology`. See <doc:TimeAndJoins>.
     public func process<State, Output>(
         in store: Store<Key, State>, clock: TimerClock = .eventTime,
         onRecord: @escaping (Value, inout KeyContext<Key, State, Output>) async throws -> Void,
@@ -37,7 +38,9 @@ extension RecordStream {
     ) -> RecordStream<Key, Output> {
         let index = addStore(named: store.name)
         let codec = StoreCodec(store, applicationID: plan.applicationID)
-        let output: RecordStream<Key, Output> = makeStream()
+        let delayed = DelayedResults(
+            "the results of the timers of \(store.name)", areCertain: false, areOrdered: clock == .eventTime)
+        let output: RecordStream<Key, Output> = makeStream(adding: [delayed])
         let next = output.node
 
         func run(
@@ -74,6 +77,9 @@ extension RecordStream {
             let key = try await codec.decode(key: StoreKey.parse(slot.key).key)
             try await run(key: key, slot: slot, time: dueTime, task: task) { context in
                 try await onTimer(&context)
+                if let problem = delayed.problem, !context.outputs.isEmpty {
+                    throw StreamsError(.invalidTopology, problem)
+                }
                 if let timer = try context.timer?.eventTime(), timer <= dueTime {
                     throw KafkaError(.invalidArgument, "a timer that fires can only be set to a later time")
                 }

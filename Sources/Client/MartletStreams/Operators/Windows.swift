@@ -7,6 +7,8 @@ public struct WindowedTable<Key: Sendable, Value: Sendable> {
     /// merged into a longer one.
     public let changes: RecordStream<Windowed<Key>, Value?>
     /// The result of each window, when the stream time has closed it. Its event time is the window's last millisecond.
+    ///
+    /// It cannot lead to another window, a session or a join of two streams. See <doc:TimeAndJoins>.
     public let finalResults: RecordStream<Windowed<Key>, Value>
 }
 
@@ -39,7 +41,7 @@ extension RecordStream {
         in store: WindowStore<Key, Result>, initial: Result,
         update: @escaping (inout Result, Value) async throws -> Void
     ) -> WindowedTable<Key, Result> {
-        let index = addStore(named: store.store.name)
+        let index = addWindowedStore(named: store.store.name)
         let codec = StoreCodec(store.store, applicationID: plan.applicationID)
         let windows = TimeWindows(of: store, plan: plan)
         plan.timeWindows[index] = windows
@@ -62,7 +64,8 @@ extension RecordStream {
                 try await next.forward(windowed, result, at: timestamp, in: task)
             }
         }
-        let finalResults: RecordStream<Windowed<Key>, Result> = makeStream(keepsKey: false)
+        let delayed = DelayedResults("the final results of \(store.store.name)")
+        let finalResults: RecordStream<Windowed<Key>, Result> = makeStream(keepsKey: false, adding: [delayed])
         let next = finalResults.node
         plan.onDueEntry(in: index) { slot, task in
             guard let entry = slot.current else { return }

@@ -12,6 +12,8 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
     let source: Int
     /// False after the key may have changed. The records of one key can then be in different tasks.
     let isPartitionedByKey: Bool
+    /// Those that can be among its records, or cause some of them.
+    let delayedResults: [DelayedResults]
 
     /// Changes each value.
     public func mapValues<Output>(_ transform: @escaping (Key, Value) async throws -> Output) -> RecordStream<
@@ -62,7 +64,7 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
     /// The records of both streams. Their topics must have equally many partitions.
     public func merge(with other: Self) -> Self {
         plan.connect(source, other.source)
-        let merged: Self = makeStream(keepsKey: other.isPartitionedByKey)
+        let merged: Self = makeStream(keepsKey: other.isPartitionedByKey, adding: other.delayedResults)
         for input in [node, other.node] { input.addOperator(merged.node.forward) }
         return merged
     }
@@ -84,7 +86,8 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
         plan.check(name: name)
         let topic = Topic("\(plan.applicationID)-\(name)-repartition", key: key, value: value)
         write(to: topic)
-        return TopologyBuilder(plan: plan).source(topic, upstream: source)
+        return TopologyBuilder(plan: plan).source(
+            topic, upstream: source, delayedResults: delayedResults.map(\.repartitioned))
     }
 
     /// Writes each record with its event time, and with the headers of the input record that has caused it.
@@ -111,9 +114,13 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
 
 extension RecordStream {
     /// A stream in the same subtopology, to which nothing forwards yet.
-    func makeStream<NewKey, Output>(keepsKey: Bool = true) -> RecordStream<NewKey, Output> {
-        RecordStream<NewKey, Output>(
-            plan: plan, node: Node(), source: source, isPartitionedByKey: isPartitionedByKey && keepsKey)
+    func makeStream<NewKey, Output>(
+        keepsKey: Bool = true, adding added: [DelayedResults] = []
+    ) -> RecordStream<NewKey, Output> {
+        let others = delayedResults.filter { !added.contains($0) }
+        return RecordStream<NewKey, Output>(
+            plan: plan, node: Node(), source: source, isPartitionedByKey: isPartitionedByKey && keepsKey,
+            delayedResults: others + added)
     }
 
     /// Adds an operator, and returns the stream of what it forwards to its last argument.
@@ -134,6 +141,12 @@ extension RecordStream {
     func addStore(named name: String) -> Int {
         requirePartitioning(for: name)
         return plan.addStore(named: name, source: source)
+    }
+
+    /// Adds the store of an operator for which a record can be late, and returns its index.
+    func addWindowedStore(named name: String) -> Int {
+        for results in delayedResults { results.connect(toWindowsOf: name, in: plan) }
+        return addStore(named: name)
     }
 
     func requirePartitioning(for store: String) {
