@@ -30,7 +30,8 @@ struct BatchSearch {
         while let candidate = try Self.nextBatch(in: file, from: start, to: end, offsets: offsets) {
             if candidate.position == damageEnd { return candidate }
             // The damaged batch had at least one offset. Without a damaged offset, no reader would stop there.
-            guard candidate.header.baseOffset > offsets.lowerBound else {
+            let mayBeInRecord = candidate.position - position >= RecordBatchHeader.size
+            if mayBeInRecord, candidate.header.baseOffset == offsets.lowerBound {
                 start = candidate.position + Int64(candidate.header.totalSize)
                 continue
             }
