@@ -43,7 +43,7 @@ extension RecordStream {
         plan.connect(source, other.source)
         let isInner = leftAlone == nil && rightAlone == nil
         let delayed = isInner ? [] : [DelayedResults("the records without a match in \(store.name)")]
-        let output: RecordStream<Key, Output> = makeStream(adding: delayed)
+        let output: RecordStream<Key, Output> = makeStream(adding: other.delayedResults + delayed)
         let window = JoinWindow(
             within: plan.milliseconds(store.within, of: "the window of \(store.name)"),
             grace: plan.milliseconds(store.grace, of: "the grace of \(store.name)"))

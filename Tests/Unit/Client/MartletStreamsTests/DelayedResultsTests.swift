@@ -31,7 +31,7 @@ extension RecordStream<String, Int64> {
 
 struct DelayedResultsTests {
     enum Origin: CaseIterable {
-        case window, session, leftJoin, outerJoin
+        case window, session, leftJoin, outerJoin, rightSideOfJoin
 
         fileprivate func results(in builder: TopologyBuilder) -> Numbers {
             let input = builder.stream(from: topic("input"))
@@ -41,6 +41,9 @@ struct DelayedResultsTests {
             case .session: return input.count(in: sessions("first")).finalResults.byKey()
             case .leftJoin: return input.leftJoin(other, in: pairs("first")) { _, _ in Int64(1) }.repartitioned()
             case .outerJoin: return input.outerJoin(other, in: pairs("first")) { _, _ in Int64(1) }.repartitioned()
+            case .rightSideOfJoin:
+                let delayed: Numbers = input.leftJoin(other, in: pairs("first")) { _, _ in 1 }
+                return input.join(delayed, in: pairs("inner")) { value, _ in value }.repartitioned()
             }
         }
     }
@@ -82,7 +85,8 @@ struct DelayedResultsTests {
     }
 
     /// The result of a join with a table has the time of the stream's record.
-    @Test(arguments: Origin.allCases) func aTableOfDelayedResultsCanBeJoinedBeforeAWindow(origin: Origin) async throws {
+    @Test(arguments: [Origin.window, .session, .leftJoin, .outerJoin])
+    func aTableOfDelayedResultsCanBeJoinedBeforeAWindow(origin: Origin) async throws {
         let topology = Topology { builder in
             let table = origin.results(in: builder).count(in: store("table"))
             builder.stream(from: topic("third")).join(table) { value, _ in value }.count(in: windows("second"))
