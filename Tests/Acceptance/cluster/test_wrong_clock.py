@@ -81,6 +81,21 @@ def test_two_clocks_that_have_jumped_keep_no_correct_broker_out(tmp_path):
         correct.start()
 
 
+def test_the_http_api_reads_from_a_leader_whose_clock_has_jumped_ahead(tmp_path):
+    with Cluster(tmp_path, http_api.SETTINGS) as cluster:
+        wrong, correct, _ = cluster.brokers
+        clock = AdjustableClock(tmp_path / "clock")
+        assert wrong.stop() == 0
+        start_with_environment(wrong, clock.environment)
+        cluster.heal()
+        cluster.call("topic", "create", "events", "--partitions", "1")
+        cluster.call("cluster", "move", "events:0", "--to", "1")
+        martlet("produce", "events", broker=cluster, input="record\n", status=0)
+        clock.shift("+30d")
+        wait_until(lambda: "jumped forward" in wrong.log_text())
+        assert len(http_api.Api(correct).get("/topics/events/records")["records"]) == 1
+
+
 def test_what_is_stored_while_the_clock_is_set_back_does_not_expire_early(make_broker, tmp_path):
     clock = AdjustableClock(tmp_path / "clock")
     broker = make_broker(settings=http_api.SETTINGS | {"offsets.retention.check.interval.ms": 100})

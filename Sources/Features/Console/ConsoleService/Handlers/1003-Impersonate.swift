@@ -17,7 +17,8 @@ enum ImpersonateHandler {
             return
         }
         let token = try context.decode(ImpersonateRequest.self, maximumBytes: 64 << 10).token
-        guard let signed = console.signer?.verify(token, for: .impersonation, now: context.shard.loop.wallTime),
+        // By a clock that has jumped ahead, the tokens of all other brokers would have expired.
+        guard let signed = console.signer?.verify(token, for: .impersonation, now: context.shard.loop.expiryTime),
             let claims = UserClaims(encoded: signed.content), let peer = claims.peer
         else {
             context.session.close("the token of a user is not valid")
