@@ -40,6 +40,7 @@ enum Exceptions {
         ("Sources/Testing/", "any task of a test may start and stop a broker"),
         ("Sources/Support/Runtime/", "mailboxes and the blocking pool: where threads meet"),
         ("Sources/Support/HTTPServer/", "where the library's thread meets those that respond"),
+        ("Sources/Support/Files/ModificationClock.swift", "one number that every thread reads when it changes a file"),
         ("Sources/Server/BrokerCore/Context/BrokerStatus.swift", "health is told while every other thread is busy"),
         (
             "Sources/Server/BrokerCore/Health/LocalHealth.swift",

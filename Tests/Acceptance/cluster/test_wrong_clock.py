@@ -64,7 +64,7 @@ def test_a_broker_that_starts_in_the_future_deletes_nothing_early(tmp_path):
         assert (
             cluster.call("consume", "kept", "--from", "beginning", "--until-end", "--format", "{value}") == "record\n"
         )
-        assert "ahead of the other brokers" in wrong.log_text()
+        wait_until(lambda: "ahead of the other brokers" in wrong.log_text())
 
 
 def test_two_clocks_that_have_jumped_keep_no_correct_broker_out(tmp_path):

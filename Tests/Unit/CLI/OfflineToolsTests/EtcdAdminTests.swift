@@ -12,10 +12,13 @@ import Testing
     /// Debian's etcd tells its status without a login. A later version refuses that, and so counts as silent.
     @Test func anEtcdWithALeaderThatCannotBeReadMayBeInUse() throws {
         let server = try EtcdServer(EtcdServer.programs[0])
-        #expect(try admin(of: server).checkThatNoBrokerUsesIt())
+        let etcd = try admin(of: server)
+        #expect(etcd.readStatuses().count == 1)
+        try etcd.checkThatNoBrokerUsesIt(statuses: etcd.readStatuses())
         try server.requireLogin()
-        #expect(throws: SetupError.self) { try admin(of: server).checkThatNoBrokerUsesIt() }
+        #expect(throws: SetupError.self) { try etcd.checkThatNoBrokerUsesIt(statuses: etcd.readStatuses()) }
         server.stop()
-        #expect(try !admin(of: server).checkThatNoBrokerUsesIt())
+        #expect(etcd.readStatuses().isEmpty)
+        try etcd.checkThatNoBrokerUsesIt(statuses: [])
     }
 }
