@@ -68,13 +68,17 @@ package final class ControlThread {
         ) { [unowned self] brokers in
             for shard in contacts { shard.doubt(brokers) }
         }
-        store.copies.onWritten = { [unowned self] image in
-            guard context.configuration.remoteURL != nil else { return }
-            for shard in contacts { shard.metadataWasCopied(image.remote) }
-        }
+        store.copies.onWritten = { [unowned self] in reportDurable($0) }
         cluster = member
         prepareMigrationFromEtcd(from: store)
         return member
+    }
+
+    /// Tells the shards that shared metadata is on this broker's disk, so that the segments in the bucket may leave it.
+    /// A broker that is alone again after a shrink has no copy, but stores each change before it applies it.
+    private func reportDurable(_ image: ClusterImage) {
+        guard image.isShared, context.configuration.remoteURL != nil else { return }
+        for shard in contacts { shard.metadataWasCopied(image.remote) }
     }
 
     private func prepareMigrationToEtcd(from journal: EmbeddedLog) {
@@ -90,6 +94,7 @@ package final class ControlThread {
         ) { [unowned self] journal in
             cluster?.dissolve()
             cluster = nil
+            reportDurable(image)
             migrationFromEtcd = nil
             prepareMigrationToEtcd(from: journal)
         }
@@ -127,7 +132,7 @@ package final class ControlThread {
             publisher.publish(delta)
             isolation?.openIfCaughtUp()
             stalls?.update(delta.image)
-            cluster?.followChange()
+            if let cluster { cluster.followChange() } else { reportDurable(delta.image) }
         }
         scheduleUpkeep()
         controllerEvents.keepRemovingExpiredTokens()
@@ -192,7 +197,7 @@ package final class ControlThread {
             reply(
                 ControllerError(.invalidRequest, "there is nothing to recover: this broker is alone, and uses no etcd"))
         case .survey(let reply):
-            if let cluster { cluster.survey(completion: reply) } else { reply(MembershipSurvey()) }
+            if let cluster { cluster.survey(completion: reply) } else { reply(MembershipSurvey(isAlone: true)) }
         case .applied(let update): publisher.applied(update)
         case .metrics(let reply): collectMetrics(reply)
         }

@@ -66,6 +66,7 @@ public struct ClusterImage: Sendable, Equatable {
     public static let empty = ClusterImage()
 
     /// Whether several brokers may share this metadata. It has the settings then on which their decisions depend.
+    /// It stays true when a cluster shrinks to a broker without etcd.
     public var isShared: Bool { configuration(of: .allBrokers)["num.partitions"] != nil }
 
     /// The feature by which replicas stay eligible to lead when they leave the in-sync replicas (KIP-966).

@@ -28,7 +28,7 @@ from testkit.backups import (
 )
 from testkit.cli import call, report, run
 from testkit.clients import Background, create_topic
-from testkit.clusters import Cluster
+from testkit.clusters import Cluster, Etcd
 from testkit.compression import GZIP
 from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET
 from testkit.pages import run_script_with_servers, shell_blocks
@@ -120,6 +120,19 @@ def test_old_records_leave_the_disk_and_outlive_a_crash(tiered_broker):
     assert values(broker, "events") == numbers(0, 35)
     assert describe(broker)["size"] == 0 < describe(broker)["remoteSize"]
     assert "in the bucket; the newest complete restore point is" in call(broker, "topic", "describe", "events")
+
+
+def test_records_still_leave_the_disk_after_a_cluster_has_shrunk(tiered_broker, tmp_path):
+    broker = tiered_broker
+    with Etcd(tmp_path) as etcd:
+        call(broker, "cluster", "grow", "--store", etcd.store)
+        assert "is alone now" in call(broker, "cluster", "shrink", "--to", "1")
+    produce(broker, "events", numbers(0, 30))
+    offload(broker)
+    broker.restart_after_kill()
+    produce(broker, "events", numbers(30, 35))
+    offload(broker)
+    assert values(broker, "events") == numbers(0, 35)
 
 
 def test_many_blocks_come_from_a_real_server(make_broker, server, monkeypatch):

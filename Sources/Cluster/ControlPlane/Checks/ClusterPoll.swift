@@ -70,7 +70,7 @@ struct ClusterPoll: Sendable {
         }
         var state = ClusterState(
             brokers: image.brokers.values.sorted { $0.id < $1.id }.map(describe), partitions: partitions,
-            etcdMembers: image.isShared ? survey.etcdMembers : nil)
+            etcdMembers: survey.isAlone ? nil : survey.etcdMembers)
         state.isMetadataInDoubt = survey.isMetadataInDoubt
         return state
     }

@@ -52,6 +52,8 @@ package enum ControlMessage: Sendable {
 
 /// What only the control plane can find out about the other processes of a cluster.
 package struct MembershipSurvey: Sendable {
+    /// Whether the broker uses no etcd. The metadata does not tell that after a cluster has shrunk.
+    package let isAlone: Bool
     /// Empty if etcd has never listed them, or the broker is alone.
     package var etcdMembers: [CheckClusterResponse.EtcdMemberStatus] = []
     /// Whether etcd works, but this broker could not catch up with the metadata log there.
@@ -59,7 +61,7 @@ package struct MembershipSurvey: Sendable {
     /// The brokers whose machines refuse connections to their ports.
     package var refusingBrokers: Set<NodeID> = []
 
-    package init() {}
+    package init(isAlone: Bool = false) { self.isAlone = isAlone }
 }
 
 /// A shard, as the control plane talks with it about the cluster.

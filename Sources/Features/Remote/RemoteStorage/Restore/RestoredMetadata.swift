@@ -132,7 +132,8 @@ struct RestoredMetadata {
     /// An epoch above all that a partition may have had since a point with this metadata.
     static func leaderEpoch(after epoch: LeaderEpoch, in original: ClusterImage, now: WallTime) -> LeaderEpoch {
         // A single broker may have restarted after the point, and taken its epochs from the clock.
-        let clockEpoch = original.isShared ? 0 : LeaderEpoch.lowest(at: now)
+        let mayHaveBeenAlone = !original.isShared || original.brokers.count == 1
+        let clockEpoch = mayHaveBeenAlone ? LeaderEpoch.lowest(at: now) : 0
         return max(LeaderEpoch(epoch.rawValue &+ skippedEpochs), clockEpoch)
     }
 
