@@ -65,5 +65,8 @@ class Recorder:
             return
         seconds = sum(each.duration for each in reports)
         result = {"name": result_name(report.nodeid), "outcome": report.outcome, "seconds": seconds}
+        if report.failed:
+            # pytest prints this only at its end, which an interrupted run does not reach.
+            result["reason"] = report.longreprtext
         with open(self.journal, "a") as file:
             file.write("\n" + json.dumps({"step": self.step, "has_ended": False, "results": [result]}))
