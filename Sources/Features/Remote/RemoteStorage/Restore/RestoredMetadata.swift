@@ -122,19 +122,17 @@ struct RestoredMetadata {
         }
         var restored = PartitionState(
             replicas: replicas, directories: replicas.map { _ in .zero }, inSyncReplicas: [], leader: .none,
-            leaderEpoch: Self.leaderEpoch(
-                after: state.leaderEpoch, in: original, now: WallTime(timestamp: store.creationTime)),
+            leaderEpoch: Self.leaderEpoch(after: state.leaderEpoch, now: WallTime(timestamp: store.creationTime)),
             partitionEpoch: state.partitionEpoch &+ Self.skippedEpochs)
         restored.lastKnownLeader = replicas[0]
         return restored
     }
 
-    /// An epoch above all that a partition may have had since a point with this metadata.
-    static func leaderEpoch(after epoch: LeaderEpoch, in original: ClusterImage, now: WallTime) -> LeaderEpoch {
-        // A single broker may have restarted after the point, and taken its epochs from the clock.
-        let mayHaveBeenAlone = !original.isShared || original.brokers.count == 1
-        let clockEpoch = mayHaveBeenAlone ? LeaderEpoch.lowest(at: now) : 0
-        return max(LeaderEpoch(epoch.rawValue &+ skippedEpochs), clockEpoch)
+    /// An epoch above all that a partition may have had since a point at which it had this one.
+    ///
+    /// A single broker takes its epochs from the clock when it restarts, and a cluster may have shrunk to one after the point.
+    static func leaderEpoch(after epoch: LeaderEpoch, now: WallTime) -> LeaderEpoch {
+        max(LeaderEpoch(epoch.rawValue &+ skippedEpochs), .lowest(at: now))
     }
 
     private var pointers: [PointerChange] {

@@ -95,7 +95,7 @@ extension TopicRestorePlan {
         let atPoint = original.topics[key]?.leaderEpoch ?? LeaderEpoch(0)
         let skipped = min(max(now.ageMs(of: point.time), 0) / 100, Self.mostSkippedEpochs)
         let earlier = LeaderEpoch(atPoint.rawValue &+ Int32(skipped))
-        partition.state.leaderEpoch = RestoredMetadata.leaderEpoch(after: earlier, in: original, now: now)
+        partition.state.leaderEpoch = RestoredMetadata.leaderEpoch(after: earlier, now: now)
         return .partition(partition)
     }
 
