@@ -46,7 +46,7 @@ extension Controller {
         guard request.isDemoted else {
             return broker.demotion == nil ? [] : [DemotionRecord(brokerId: broker.id, demotion: nil)]
         }
-        guard image.isShared else {
+        guard image.isShared, image.brokers.count > 1 else {
             throw ControllerError(.invalidRequest, "This broker is alone, so no other one can take over.")
         }
         guard image.formatLevel.hasDemotions else {

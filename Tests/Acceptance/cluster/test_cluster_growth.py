@@ -83,6 +83,7 @@ def test_a_broker_grows_to_three_and_shrinks_to_one_under_its_clients(tmp_path, 
             # It needs no etcd any more.
             etcd.__exit__()
             call(first, "cluster", "brokers", "--wait", "--timeout", "60")
+            assert "is alone" in cli.run(first, "cluster", "demote", "1", status=1).stderr
             assert "created later" in call(first, "topic", "create", "later")
             first.restart_after_kill()
             everybody_gets_on()
