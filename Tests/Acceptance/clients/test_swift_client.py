@@ -385,9 +385,9 @@ def test_cancelled_clients_leave_no_socket_or_thread(registry):
         process = Path(f"/proc/{program.process.pid}")
         # Swift's runtime has threads of its own, but far fewer than the hundred clients would leave.
         wait_while_running([program], lambda: len(list((process / "task").iterdir())) <= 8 + os.cpu_count())
-        descriptors = [os.readlink(each) for each in (process / "fd").iterdir()]
-        # The standard streams, and what Swift's runtime has for timers.
-        assert len(descriptors) <= 8 and not any("socket" in each for each in descriptors), descriptors
+        assert not any(each.is_socket() for each in (process / "fd").iterdir())
+        # The standard streams, and what Swift's runtime has for timers. A client's thread closes its pipes as it ends.
+        wait_while_running([program], lambda: len(list((process / "fd").iterdir())) <= 8)
 
 
 def test_the_first_page_works_by_version(broker, tmp_path):
