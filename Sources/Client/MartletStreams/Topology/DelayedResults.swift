@@ -16,7 +16,7 @@ struct DelayedResults {
     private let origin = Origin()
     private let description: String
     /// Whether the topology shows that there are such results. A timer might just remove a state, and emit nothing.
-    private let areCertain: Bool
+    let areCertain: Bool
     /// Whether they keep their place among the other records, whatever the speed of the tasks.
     private var areOrdered: Bool
 
@@ -35,13 +35,12 @@ struct DelayedResults {
         return results
     }
 
-    func connect(toWindowsOf store: String, in plan: TopologyPlan) {
+    /// Notes that they reach a store with windows. That sets `problem`, unless they are in order.
+    func connect(toWindowsOf store: String) {
         guard !areOrdered else { return }
-        let problem =
+        origin.problem =
             "\(description) can reach store \(store) out of order by any time, so records would be left out as late: "
             + "compute \(store) from the input records, or aggregate in a Store, which has no windows"
-        plan.require(!areCertain, problem)
-        origin.problem = problem
     }
 }
 

@@ -145,7 +145,10 @@ extension RecordStream {
 
     /// Adds the store of an operator for which a record can be late, and returns its index.
     func addWindowedStore(named name: String) -> Int {
-        for results in delayedResults { results.connect(toWindowsOf: name, in: plan) }
+        for results in delayedResults {
+            results.connect(toWindowsOf: name)
+            if let problem = results.problem { plan.require(!results.areCertain, problem) }
+        }
         return addStore(named: name)
     }
 
