@@ -114,9 +114,7 @@ package final class BackupModelRun: TimedModelRun {
 
     private func work() throws {
         history.change { $0.isPaused = false }
-        // A restore of topics has faults of its own, and lasts longer the more the writers have written during earlier ones.
-        let maximumCount = operations.contains(.restoreTopics) ? 2 : 6
-        for _ in 0..<Int.random(in: 1...maximumCount, using: &generator) {
+        for _ in 0..<Int.random(in: 1...6, using: &generator) {
             try perform(operations[Int.random(in: operations.indices, using: &generator)])
             try passSome()
             try disturbTiering()
