@@ -8,14 +8,14 @@ public struct RecordBatchHeader: Equatable, Sendable {
     public static let logOverhead = 12
     public static let magic: Int8 = 2
 
-    /// Positions of the fields that are changed in place.
-    @usableFromInline enum Position {
-        @usableFromInline static let batchLength = 8
+    /// Positions of the fields, for changing them in place and for reading a damaged header.
+    @usableFromInline package enum Position {
+        @usableFromInline package static let batchLength = 8
         @usableFromInline static let partitionLeaderEpoch = 12
-        @usableFromInline static let magic = 16
-        @usableFromInline static let checksum = 17
+        @usableFromInline package static let magic = 16
+        @usableFromInline package static let checksum = 17
         /// The checksum covers the bytes from here to the end of the batch.
-        @usableFromInline static let attributes = 21
+        @usableFromInline package static let attributes = 21
         @usableFromInline static let lastOffsetDelta = 23
         @usableFromInline static let baseTimestamp = 27
         @usableFromInline static let maxTimestamp = 35

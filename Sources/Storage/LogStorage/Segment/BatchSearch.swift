@@ -81,8 +81,8 @@ struct BatchSearch {
         func field(at position: Int) -> UInt32 {
             UInt32(bigEndian: header.bytes.loadUnaligned(fromByteOffset: position, as: UInt32.self))
         }
-        let length = field(at: RecordBatchHeader.lengthPosition)
-        let stated = field(at: RecordBatchHeader.checksumPosition)
+        let length = field(at: RecordBatchHeader.Position.batchLength)
+        let stated = field(at: RecordBatchHeader.Position.checksum)
         for bit in 0..<UInt32.bitWidth {
             guard let batchEnd = try plausibleEnd(ofBatchAt: position, length: length ^ (1 << bit)) else { continue }
             if try Self.checksum(in: file, ofBatchAt: position..<batchEnd) == stated { return batchEnd }
@@ -132,7 +132,7 @@ extension BatchSearch {
     private static func checksum(in file: any File, ofBatchAt positions: Range<Int64>) throws(ReadFailure) -> UInt32? {
         var window = FileWindow(file, end: positions.upperBound, size: min(positions.count, BatchWalker.contentWindow))
         var checksum: UInt32 = 0
-        var next = positions.lowerBound + Int64(RecordBatchHeader.checksummedFrom)
+        var next = positions.lowerBound + Int64(RecordBatchHeader.Position.attributes)
         while next < positions.upperBound {
             let bytes = try window.load(1, at: next, reach: window.size, mode: .blocking)
             guard !bytes.isEmpty else { return nil }
@@ -155,7 +155,7 @@ extension BatchSearch {
                 into: UnsafeMutableRawBufferPointer(rebasing: window.bytes[..<wanted]), at: windowStart, .blocking)
             guard count >= RecordBatchHeader.size else { return nil }
             for offset in 0...(count - RecordBatchHeader.size) {
-                guard window.bytes[offset + RecordBatchHeader.magicPosition] == RecordBatchHeader.magic else {
+                guard window.bytes[offset + RecordBatchHeader.Position.magic] == RecordBatchHeader.magic else {
                     continue
                 }
                 let bytes = UnsafeRawBufferPointer(rebasing: window.bytes[offset..<count])

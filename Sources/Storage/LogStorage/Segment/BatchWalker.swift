@@ -113,7 +113,7 @@ struct BatchWalker: ~Copyable {
 
     private mutating func isChecksum(_ stated: UInt32) throws(ReadFailure) -> Bool {
         var checksum: UInt32 = 0
-        var next = batchPosition + Int64(RecordBatchHeader.checksummedFrom)
+        var next = batchPosition + Int64(RecordBatchHeader.Position.attributes)
         while next < position {
             let bytes = try window.load(1, at: next, reach: window.size, mode: mode)
             guard !bytes.isEmpty else { return false }
@@ -126,13 +126,6 @@ struct BatchWalker: ~Copyable {
 }
 
 extension RecordBatchHeader {
-    /// The positions of the fields that are read from a header that may be damaged.
-    static let lengthPosition = 8
-    static let magicPosition = 16
-    static let checksumPosition = 17
-    /// The position of the first byte that the checksum covers.
-    static let checksummedFrom = 21
-
     /// nil if no broker can have stored a batch with this header.
     @inline(__always)
     init?(plausible bytes: UnsafeRawBufferPointer) {
