@@ -41,9 +41,11 @@ extension RecordStream {
         leftAlone: ((Value) async throws -> Output)?, rightAlone: ((Other) async throws -> Output)?
     ) -> RecordStream<Key, Output> {
         plan.connect(source, other.source)
-        let isInner = leftAlone == nil && rightAlone == nil
-        let delayed = isInner ? [] : [DelayedResults("the records without a match in \(store.name)")]
-        let output: RecordStream<Key, Output> = makeStream(adding: other.delayedResults + delayed)
+        var output: RecordStream<Key, Output> = makeStream()
+        output.add(delayedResults: other.delayedResults)
+        if leftAlone != nil || rightAlone != nil {
+            output.add(delayedResults: [DelayedResults("the records without a match in \(store.name)")])
+        }
         let window = JoinWindow(
             within: plan.milliseconds(store.within, of: "the window of \(store.name)"),
             grace: plan.milliseconds(store.grace, of: "the grace of \(store.name)"))

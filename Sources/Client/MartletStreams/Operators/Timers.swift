@@ -40,7 +40,8 @@ extension RecordStream {
         let codec = StoreCodec(store, applicationID: plan.applicationID)
         let delayed = DelayedResults(
             "the results of the timers of \(store.name)", areCertain: false, areOrdered: clock == .eventTime)
-        let output: RecordStream<Key, Output> = makeStream(adding: [delayed])
+        var output: RecordStream<Key, Output> = makeStream()
+        output.add(delayedResults: [delayed])
         let next = output.node
 
         func run(

@@ -65,7 +65,8 @@ extension RecordStream {
             }
         }
         let delayed = DelayedResults("the final results of \(store.store.name)")
-        let finalResults: RecordStream<Windowed<Key>, Result> = makeStream(keepsKey: false, adding: [delayed])
+        var finalResults: RecordStream<Windowed<Key>, Result> = makeStream(keepsKey: false)
+        finalResults.add(delayedResults: [delayed])
         let next = finalResults.node
         plan.onDueEntry(in: index) { slot, task in
             guard let entry = slot.current else { return }

@@ -130,6 +130,10 @@ final class TopologyPlan {
 
     /// Building does not throw, so that a topology reads as one expression. The first problem is thrown at its end.
     func require(_ condition: Bool, _ problem: @autoclosure () -> String) {
-        if !condition, firstProblem == nil { firstProblem = problem() }
+        if !condition { reject(because: problem()) }
+    }
+
+    func reject(because problem: String) {
+        if firstProblem == nil { firstProblem = problem }
     }
 }

@@ -13,7 +13,7 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
     /// False after the key may have changed. The records of one key can then be in different tasks.
     let isPartitionedByKey: Bool
     /// Those that can be among its records, or cause some of them.
-    let delayedResults: [DelayedResults]
+    private(set) var delayedResults: [DelayedResults]
 
     /// Changes each value.
     public func mapValues<Output>(_ transform: @escaping (Key, Value) async throws -> Output) -> RecordStream<
@@ -64,7 +64,8 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
     /// The records of both streams. Their topics must have equally many partitions.
     public func merge(with other: Self) -> Self {
         plan.connect(source, other.source)
-        let merged: Self = makeStream(keepsKey: other.isPartitionedByKey, adding: other.delayedResults)
+        var merged: Self = makeStream(keepsKey: other.isPartitionedByKey)
+        merged.add(delayedResults: other.delayedResults)
         for input in [node, other.node] { input.addOperator(merged.node.forward) }
         return merged
     }
@@ -114,13 +115,14 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
 
 extension RecordStream {
     /// A stream in the same subtopology, to which nothing forwards yet.
-    func makeStream<NewKey, Output>(
-        keepsKey: Bool = true, adding added: [DelayedResults] = []
-    ) -> RecordStream<NewKey, Output> {
-        let others = delayedResults.filter { !added.contains($0) }
-        return RecordStream<NewKey, Output>(
+    func makeStream<NewKey, Output>(keepsKey: Bool = true) -> RecordStream<NewKey, Output> {
+        RecordStream<NewKey, Output>(
             plan: plan, node: Node(), source: source, isPartitionedByKey: isPartitionedByKey && keepsKey,
-            delayedResults: others + added)
+            delayedResults: delayedResults)
+    }
+
+    mutating func add(delayedResults added: [DelayedResults]) {
+        for results in added where !delayedResults.contains(results) { delayedResults.append(results) }
     }
 
     /// Adds an operator, and returns the stream of what it forwards to its last argument.
@@ -147,7 +149,8 @@ extension RecordStream {
     func addWindowedStore(named name: String) -> Int {
         for results in delayedResults {
             results.connect(toWindowsOf: name)
-            if let problem = results.problem { plan.require(!results.areCertain, problem) }
+            // Otherwise their operator reports the problem, if it ever emits one of them.
+            if results.areCertain, let problem = results.problem { plan.reject(because: problem) }
         }
         return addStore(named: name)
     }
