@@ -43,6 +43,7 @@ extension PartitionHost {
     /// Notes that the broker's copy of the cluster's metadata is durable, with these pointers. Segments below them may then
     /// leave the disk.
     public func metadataWasCopied(with pointers: RemoteImage) {
+        guard pointers != resources.copiedPointers else { return }
         resources.copiedPointers = pointers
         updateTiers()
     }
