@@ -189,11 +189,14 @@ package final class BackupModelRun: TimedModelRun {
 
     private func restoreTopics() throws {
         let restores = TopicRestoreWorkload(site: site, driver: driver)
+        defer { resumeFullRate() }
         let (store, copies) = try backup.retryRestore("beginning to restore topics") {
+            resumeFullRate()
             try restores.deleteCopies()
             try passSome()
             let (store, point) = try backup.checkpoint(site)
             try passSome()
+            slowDownWritersOfLongLogs()
             do {
                 return (store, try restores.begin(from: point))
             } catch let obstacle as NotYet where obstacle.reason.contains("is damaged") {
@@ -209,10 +212,19 @@ package final class BackupModelRun: TimedModelRun {
         try restores.awaitEnd(of: copies)
         try restores.check(against: history, using: &generator)
         try backup.verify(store, from: site)
+        resumeFullRate()
         try restores.deleteCopies()
         // The cuts of the newest points are checked, and no high watermark explains the ends of the copies.
         for _ in 0..<BackupWorkload.checkedCutCount { try backup.checkpoint(site) }
     }
+
+    /// A restore and its checks last in proportion to the logs. If the writers kept their rate meanwhile, the logs would
+    /// grow by the same factor with each restore.
+    private func slowDownWritersOfLongLogs() {
+        history.change { $0.isQuiet = $0.records.count > 10_000 }
+    }
+
+    private func resumeFullRate() { history.change { $0.isQuiet = false } }
 
     private func delayCuts(at member: ClusterMember) throws {
         // With the longer delay, the brokers freeze jointly.
