@@ -88,7 +88,8 @@ extension TopicRestorePlan {
     /// The restored batches keep their leader epochs, so a new partition cannot begin with epoch 0.
     ///
     /// A second restore of the same point must not repeat the epochs of the first, or consumers would not notice that the log
-    /// is shorter again. So ten epochs are skipped for each second of the point's age.
+    /// is shorter again. Usually the lowest epoch for the present time ensures that. The point's epoch can be above that one
+    /// after an earlier restore, so it is also raised by ten for each second of the point's age.
     fileprivate func raisingLeaderEpoch(of record: MetadataRecord) -> MetadataRecord {
         guard case .partition(var partition) = record else { return record }
         let key = TopicIDPartition(topicID: backup.topic.id, partition: partition.partition)
