@@ -102,7 +102,9 @@ extension Controller {
                 partition.removeInSync(broker.id)
             })
         let settings = next.releaseInternalFactors() + next.endMaintenance(ofRemoved: broker.id)
-        return ControllerResult(records: [.brokerUnregistration(record)] + changes + settings, reply: reply)
+        var records = [.brokerUnregistration(record)] + changes + settings
+        records += after(records).endDemotionOfOnlyBroker()
+        return ControllerResult(records: records, reply: reply)
     }
 }
 

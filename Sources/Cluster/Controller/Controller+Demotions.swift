@@ -25,6 +25,14 @@ extension Controller {
         return ControllerResult(records: records(of: [DemotionRecord(brokerId: id, demotion: nil)]), reply: ())
     }
 
+    /// Ends a demotion of either kind if no other broker is left that could take over.
+    func endDemotionOfOnlyBroker() -> [MetadataRecord] {
+        guard image.brokers.count == 1, let broker = image.brokers.values.first, broker.demotion != nil else {
+            return []
+        }
+        return records(of: [DemotionRecord(brokerId: broker.id, demotion: nil)])
+    }
+
     /// Demotes a broker for an operator, or ends its demotion of either kind. Repeating a request changes nothing.
     ///
     /// - Returns: BROKER_ID_NOT_REGISTERED for an unknown broker, and INVALID_REQUEST for a demotion of a broker that is

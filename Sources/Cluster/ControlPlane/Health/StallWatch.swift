@@ -32,9 +32,7 @@ final class StallWatch {
     /// To be called with each change of the metadata. A broker that is neither demoted nor fenced is not watched.
     func update(_ image: ClusterImage) {
         let broker = image.brokers[context.nodeID]
-        // A demotion can outlast the other brokers when a cluster shrinks.
-        let isDemoted = broker?.demotion != nil && image.brokers.count > 1
-        isReplaced = isDemoted || broker?.isFenced == true
+        isReplaced = broker?.demotion != nil || broker?.isFenced == true
         if isReplaced, !hasTimer { look() }
     }
 

@@ -49,6 +49,20 @@ extension TestCluster {
         #expect(cluster.image.controllerID == 2)
     }
 
+    @Test func aDemotionEndsWhenTheLastOtherBrokerIsRemoved() throws {
+        var cluster = try cluster(replicas: [1], minimum: "1")
+        try cluster.alterDemotion(of: 1, isDemoted: true)
+        try cluster.fence([2, 3])
+        for other: Int32 in [2, 3] {
+            #expect(cluster.demoted == [1])
+            var request = UnregisterBrokerRequest()
+            request.brokerId = other
+            try cluster.take(cluster.controller.unregisterBroker(request).records)
+        }
+        #expect(cluster.demoted.isEmpty)
+        #expect(cluster.summary("t") == "leader 1 in sync 1")
+    }
+
     @Test func aDemotedReplicaStandsInUntilAnotherIsBack() throws {
         var cluster = try cluster()
         try cluster.fence([3])
