@@ -6,7 +6,6 @@ import json
 import os
 import shutil
 import subprocess
-import tarfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -523,8 +522,7 @@ def test_a_restored_cluster_needs_no_download_and_becomes_independent(make_broke
 @pytest.mark.parametrize("fixture", sorted(bucket_fixtures.FOLDER.glob("*.tar.gz")), ids=lambda path: path.name)
 def test_a_backup_of_an_earlier_version_is_restored_and_can_be_tiered(make_broker, tmp_path, fixture):
     backup = Backup.in_directory(tmp_path / "bucket", interval_ms=100)
-    with tarfile.open(fixture) as archive:
-        archive.extractall(backup.folder, filter="data")
+    shutil.unpack_archive(fixture, backup.folder)
     assert backup.verify("--read")["damage"] == []
     broker = make_broker(settings=backup.settings)
     backup.restore(broker)

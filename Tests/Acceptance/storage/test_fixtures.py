@@ -1,8 +1,8 @@
 """Data directories that earlier versions wrote open, whole, with the present one."""
 
 import json
+import shutil
 import struct
-import tarfile
 
 import pytest
 from confluent_kafka import Consumer, TopicPartition
@@ -21,8 +21,7 @@ NAMES = sorted(path.name.removesuffix(".tar.gz") for path in fixtures.FOLDER.glo
 def opened(request, make_broker):
     """A running broker on a copy of the fixture, and what the fixture should hold."""
     broker = make_broker(settings={"log.cleaner.enable": "false"})
-    with tarfile.open(fixtures.FOLDER / f"{request.param}.tar.gz") as archive:
-        archive.extractall(broker.directory, filter="data")
+    shutil.unpack_archive(fixtures.FOLDER / f"{request.param}.tar.gz", broker.directory)
     return broker.start(), json.loads((broker.directory / fixtures.MANIFEST).read_text())
 
 
