@@ -91,6 +91,13 @@ struct BannedWordTests {
         }
     }
 
+    /// Swift 6.3 can copy a large value after the accessor that yields it has freed it (swiftlang/swift#89836).
+    @Test func noAccessorYieldsForReading() {
+        for file in Repository.sources {
+            for use in file.uses(of: ["_read"]) { Issue.record("\(file):\(use.line) use get") }
+        }
+    }
+
     @Test func nothingIsForced() {
         for file in Repository.swiftFiles {
             for line in file.forcedTries { Issue.record("\(file):\(line) try!") }

@@ -13,7 +13,7 @@ struct SegmentSet: Sendable {
     var openSealedSegments: [Int64] = []
 
     var active: Segment {
-        _read { yield segments[segments.count - 1] }
+        @inline(__always) get { segments[segments.count - 1] }
         _modify { yield &segments[segments.count - 1] }
     }
 
