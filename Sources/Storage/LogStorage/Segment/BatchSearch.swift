@@ -131,15 +131,7 @@ extension BatchSearch {
     /// nil if the file is too short.
     private static func checksum(in file: any File, ofBatchAt positions: Range<Int64>) throws(ReadFailure) -> UInt32? {
         var window = FileWindow(file, end: positions.upperBound, size: min(positions.count, BatchWalker.contentWindow))
-        var checksum: UInt32 = 0
-        var next = positions.lowerBound + Int64(RecordBatchHeader.Position.attributes)
-        while next < positions.upperBound {
-            let bytes = try window.load(1, at: next, reach: window.size, mode: .blocking)
-            guard !bytes.isEmpty else { return nil }
-            checksum = CRC32C.extending(checksum, with: bytes)
-            next += Int64(bytes.count)
-        }
-        return checksum
+        return try window.checksum(ofBatchAt: positions, mode: .blocking)
     }
 
     /// Searches, byte by byte, for the next whole batch with a right checksum and all offsets in the range.

@@ -112,16 +112,7 @@ struct BatchWalker: ~Copyable {
     }
 
     private mutating func isChecksum(_ stated: UInt32) throws(ReadFailure) -> Bool {
-        var checksum: UInt32 = 0
-        var next = batchPosition + Int64(RecordBatchHeader.Position.attributes)
-        while next < position {
-            let bytes = try window.load(1, at: next, reach: window.size, mode: mode)
-            guard !bytes.isEmpty else { return false }
-            let count = min(bytes.count, Int(position - next))
-            checksum = CRC32C.extending(checksum, with: UnsafeRawBufferPointer(rebasing: bytes[..<count]))
-            next += Int64(count)
-        }
-        return checksum == stated
+        try window.checksum(ofBatchAt: batchPosition..<position, mode: mode) == stated
     }
 }
 

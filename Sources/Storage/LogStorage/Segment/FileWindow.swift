@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletFiles
+import MartletRecords
 
 /// A buffer that holds a part of a file, so that reading many small batches takes few system calls.
 ///
@@ -46,6 +47,20 @@ struct FileWindow: ~Copyable {
             loadedCount = try file.read(into: target, at: position, mode)
         }
         return bytes(from: position)
+    }
+
+    /// Computes a batch's checksum, which covers all bytes from its attributes on. nil if the file is too short.
+    mutating func checksum(ofBatchAt positions: Range<Int64>, mode: ReadMode) throws(ReadFailure) -> UInt32? {
+        var checksum: UInt32 = 0
+        var next = positions.lowerBound + Int64(RecordBatchHeader.Position.attributes)
+        while next < positions.upperBound {
+            let bytes = try load(1, at: next, reach: size, mode: mode)
+            guard !bytes.isEmpty else { return nil }
+            let count = min(bytes.count, Int(positions.upperBound - next))
+            checksum = CRC32C.extending(checksum, with: UnsafeRawBufferPointer(rebasing: bytes[..<count]))
+            next += Int64(count)
+        }
+        return checksum
     }
 
     @inline(__always)
