@@ -47,9 +47,7 @@ extension RecordStream {
             }
             try await next.forward(Windowed(key: key, startMs: start, endMs: end), result, at: timestamp, in: task)
         }
-        let delayed = DelayedResults("the final results of \(name)")
-        var finalResults: RecordStream<Windowed<Key>, Result> = makeStream(keepsKey: false)
-        finalResults.add(delayedResults: [delayed])
+        let finalResults: RecordStream<Windowed<Key>, Result> = makeFinalResults(ofStore: name)
         let next = finalResults.node
         plan.onDueEntry(in: index) { slot, task in
             var open = try StoredWindow.sessions(in: slot.current)

@@ -64,9 +64,7 @@ extension RecordStream {
                 try await next.forward(windowed, result, at: timestamp, in: task)
             }
         }
-        let delayed = DelayedResults("the final results of \(store.store.name)")
-        var finalResults: RecordStream<Windowed<Key>, Result> = makeStream(keepsKey: false)
-        finalResults.add(delayedResults: [delayed])
+        let finalResults: RecordStream<Windowed<Key>, Result> = makeFinalResults(ofStore: store.store.name)
         let next = finalResults.node
         plan.onDueEntry(in: index) { slot, task in
             guard let entry = slot.current else { return }

@@ -121,6 +121,13 @@ extension RecordStream {
             delayedResults: delayedResults)
     }
 
+    /// The stream to which the windows or sessions of a store forward their results when they close.
+    func makeFinalResults<Result>(ofStore name: String) -> RecordStream<Windowed<Key>, Result> {
+        var results: RecordStream<Windowed<Key>, Result> = makeStream(keepsKey: false)
+        results.add(delayedResults: [DelayedResults("the final results of \(name)")])
+        return results
+    }
+
     mutating func add(delayedResults added: [DelayedResults]) {
         for results in added where !delayedResults.contains(results) { delayedResults.append(results) }
     }
@@ -149,7 +156,7 @@ extension RecordStream {
     func addWindowedStore(named name: String) -> Int {
         for results in delayedResults {
             results.connect(toWindowsOf: name)
-            // Otherwise their operator reports the problem, if it ever emits one of them.
+            // An operator that may never emit a delayed result reports the problem only when it emits one.
             if results.areCertain, let problem = results.problem { plan.reject(because: problem) }
         }
         return addStore(named: name)
