@@ -203,12 +203,14 @@ package final class BackupModelRun: TimedModelRun {
                 throw ModelFailure("bucket: \(obstacle.reason)")
             }
         }
+        resumeFullRate()
         let faults: [Operation] = [.kill, .losePower, .pause, .etcdAway, .longOutage]
         for fault in faults.shuffled(using: &generator).prefix(2) {
             try perform(fault)
             try passSome()
             try repair()
         }
+        slowDownWritersOfLongLogs()
         try restores.awaitEnd(of: copies)
         try restores.check(against: history, using: &generator)
         try backup.verify(store, from: site)
