@@ -213,14 +213,10 @@ import Testing
     @Test func aRunningBrokerStaysRegistered() throws {
         var cluster = try TestCluster.shared(brokers: 3, settings: [("min.insync.replicas", "2")])
         _ = try cluster.create([topic("t", partitions: -1, replicas: -1, assignments: [(0, [2, 3])])])
-        var request = UnregisterBrokerRequest()
-        request.brokerId = 2
-        #expect(cluster.controller.unregisterBroker(request).reply.errorCode == .invalidRequest)
+        #expect(try cluster.unregister(2) == .invalidRequest)
         try cluster.fence([2])
         #expect(cluster.summary("t") == "leader 3 in sync 3 eligible 2")
-        let result = cluster.controller.unregisterBroker(request)
-        #expect(result.reply.errorCode == .none)
-        try cluster.take(result.records)
+        #expect(try cluster.unregister(2) == .none)
         #expect(cluster.summary("t") == "leader 3 in sync 3")
         #expect(cluster.image.brokers.keys.sorted() == [1, 3])
     }

@@ -104,21 +104,13 @@ import Testing
 }
 
 @Suite struct UnregisterBrokerTests {
-    private func unregister(_ cluster: inout TestCluster, _ id: Int32) throws -> ErrorCode {
-        var request = UnregisterBrokerRequest()
-        request.brokerId = id
-        let result = cluster.controller.unregisterBroker(request)
-        try cluster.take(result.records)
-        return result.reply.errorCode
-    }
-
     @Test func aBrokerThatIsGoneIsForgotten() throws {
         var cluster = try TestCluster(brokers: 2)
-        #expect(try unregister(&cluster, 98765) == .brokerIdNotRegistered)
-        #expect(try unregister(&cluster, 2) == .none)
+        #expect(try cluster.unregister(98765) == .brokerIdNotRegistered)
+        #expect(try cluster.unregister(2) == .none)
         #expect(cluster.controller.image.brokers.keys.sorted() == [1])
         // The running broker cannot be unregistered.
-        #expect(try unregister(&cluster, 1) == .invalidRequest)
+        #expect(try cluster.unregister(1) == .invalidRequest)
         #expect(cluster.controller.image.brokers.keys.sorted() == [1])
     }
 }

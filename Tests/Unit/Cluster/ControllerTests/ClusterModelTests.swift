@@ -121,11 +121,8 @@ private struct ClusterModel {
     }
 
     private mutating func unregister(_ broker: NodeID) throws -> String {
-        var request = UnregisterBrokerRequest()
-        request.brokerId = broker.rawValue
-        let result = cluster.controller.unregisterBroker(request)
-        try cluster.take(result.records)
-        return "unregister \(broker): \(result.reply.errorCode)"
+        let errorCode = try cluster.unregister(broker)
+        return "unregister \(broker): \(errorCode)"
     }
 
     /// The leader adds replicas that have caught up, or removes some that lag.

@@ -53,11 +53,9 @@ extension TestCluster {
         var cluster = try cluster(replicas: [1], minimum: "1")
         try cluster.alterDemotion(of: 1, isDemoted: true)
         try cluster.fence([2, 3])
-        for other: Int32 in [2, 3] {
+        for other: NodeID in [2, 3] {
             #expect(cluster.demoted == [1])
-            var request = UnregisterBrokerRequest()
-            request.brokerId = other
-            try cluster.take(cluster.controller.unregisterBroker(request).records)
+            #expect(try cluster.unregister(other) == .none)
         }
         #expect(cluster.demoted.isEmpty)
         #expect(cluster.summary("t") == "leader 1 in sync 1")

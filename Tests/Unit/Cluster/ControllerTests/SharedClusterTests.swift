@@ -159,9 +159,7 @@ import Testing
         }
         for id in [2, 3] as [NodeID] where !staying.contains(id) {
             try cluster.fence([id])
-            var request = UnregisterBrokerRequest()
-            request.brokerId = id.rawValue
-            try cluster.take(cluster.controller.unregisterBroker(request).records)
+            #expect(try cluster.unregister(id) == .none)
             _ = try upkeep(&cluster)
             #expect(names.allSatisfy { cluster.image.topics[$0]?.partitions[0].replicas == staying })
         }

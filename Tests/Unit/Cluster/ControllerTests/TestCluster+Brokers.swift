@@ -57,6 +57,14 @@ extension TestCluster {
         try take(controller.fenceBrokers(ids.map { ($0, epoch(of: $0)) }).records)
     }
 
+    mutating func unregister(_ id: NodeID) throws -> ErrorCode {
+        var request = UnregisterBrokerRequest()
+        request.brokerId = id.rawValue
+        let result = controller.unregisterBroker(request)
+        try take(result.records)
+        return result.reply.errorCode
+    }
+
     mutating func stop(_ id: NodeID) throws {
         try take(controller.beginStop(of: id, epoch: epoch(of: id)).records)
     }
