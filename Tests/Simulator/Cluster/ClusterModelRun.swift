@@ -224,6 +224,9 @@ package struct ClusterModelRun: TimedModelRun {
         for client in clients { simulation.kill(client) }
         workload?.killClients()
         try pass(.seconds(2))
+        // A leader leaves its partitions up to a second after its disk was full, which can be after the last `heal`.
+        // It truncates its uncommitted records only when it follows again.
+        try heal()
         for member in members {
             try stop(member)
         }
