@@ -80,6 +80,13 @@ extension Focus<BackupModelRun.Operation> {
     static let stalledUploads = Self(
         operations: [.stallUpload], clusterSizes: [1], settings: BackupWorkload.shortRounds,
         smallThresholds: [.backupExtent, .backupManifest])
+    /// Compaction removes tombstones that an outage has kept from the bucket.
+    static let bucketOutages = Self(
+        operations: [.restoreAfterOutage], clusterSizes: [1],
+        settings: [
+            "martlet.remote.interval.ms": "500", "martlet.remote.restore.window.ms": "600000",
+            "log.cleaner.backoff.ms": "100",
+        ])
     /// Single topics are restored while their points expire.
     static let topicRestores = Self(
         operations: [.restoreTopics], workloads: [.tiering], settings: BackupWorkload.shortRounds)

@@ -49,6 +49,7 @@ package enum Model: String, CaseIterable, Sendable {
     case lostBrokers
     case delayedCuts
     case stalledUploads
+    case bucketOutages
     case topicRestores
     case tieredQueues
     case undamaged
@@ -106,6 +107,7 @@ package enum Model: String, CaseIterable, Sendable {
         case .lostBrokers: try outcome(in: ClusterModelRun(seed: seed, focus: .lostBrokers))
         case .delayedCuts: try outcome(in: BackupModelRun(seed: seed, focus: .delayedCuts))
         case .stalledUploads: try outcome(in: BackupModelRun(seed: seed, focus: .stalledUploads))
+        case .bucketOutages: try outcome(in: BackupModelRun(seed: seed, focus: .bucketOutages))
         case .topicRestores: try outcome(in: BackupModelRun(seed: seed, focus: .topicRestores))
         case .tieredQueues: try outcome(in: BackupModelRun(seed: seed, focus: .tieredQueues))
         case .undamaged: try outcome(in: DamageModelRun(seed: seed, focus: .undamaged))

@@ -132,8 +132,8 @@ extension PlantedBug {
             .failedDeadLetterTakenForWritten:
             [.plainQueues]
         case .acceptAcknowledgedBeforeStored, .archivingRecordsNotStored: [.interruptedQueues]
-        case .compactedRangeAppended, .restoreWithoutPin, .leaderIgnoresPointer, .recoveryLeavesTransactionsOpen:
-            [.backup]
+        case .restoreWithoutPin, .leaderIgnoresPointer, .recoveryLeavesTransactionsOpen: [.backup]
+        case .compactedRangeAppended: [.bucketOutages]
         case .cutWithoutFreeze: [.delayedCuts]
         case .pointerCommittedBelowFence: [.stalledUploads]
         case .logStartTakenFromFirstSegment, .laterAbortsNotGathered, .restartForgetsTransactions: [.tiering]

@@ -28,9 +28,13 @@ package final class BackupModelRun: TimedModelRun {
         case stallUpload
         /// The topics are restored into the running site, under faults.
         case restoreTopics
+        /// The site is restored right after a long outage, before a full copy can replace what was uploaded first.
+        case restoreAfterOutage
 
         /// Those from which a seed chooses its mixture. Only a focus uses the others.
-        static let general = allCases.filter { ![.delayCuts, .stallUpload, .restoreTopics].contains($0) }
+        static let general = allCases.filter {
+            ![.delayCuts, .stallUpload, .restoreTopics, .restoreAfterOutage].contains($0)
+        }
     }
 
     private enum TieringOperation: CaseIterable {
@@ -175,6 +179,10 @@ package final class BackupModelRun: TimedModelRun {
             case .delayCuts: try delayCuts(at: member)
             case .stallUpload: try backup.stallAnUpload(of: site)
             case .restoreTopics: try restoreTopics()
+            case .restoreAfterOutage:
+                try perform(.longOutage)
+                try repair()
+                try backup.checkPointDuringWrites(of: site, history: history)
             case .move:
                 let partition = site.partitions[Int.random(in: site.partitions.indices, using: &generator)]
                 let count = Int.random(in: 1...3, using: &generator)

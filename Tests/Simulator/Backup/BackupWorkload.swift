@@ -179,26 +179,27 @@ final class BackupWorkload {
         try verify(store, from: site)
     }
 
+    /// Restores a point that is taken now, while the writers go on, and checks that it shows one instant.
+    func checkPointDuringWrites(of site: Site, history: Shared<RecordHistory>) throws {
+        let restored = try restoreNewPoint(of: site)
+        defer { restored.end() }
+        try checkContents(of: restored, history: history) { _, _, _, _ in }
+    }
+
     /// Restores a point that is taken now, while nobody writes, and checks that it has everything.
     ///
     /// - Parameter check: for what else the restored site has to have.
     func checkNewestPoint(of site: Site, history: Shared<RecordHistory>, _ check: (Site) throws -> Void = { _ in })
         throws
     {
-        var restored: Site = try retryRestore("restoring") {
-            let (store, point) = try checkpoint(site)
-            return try restore(point, of: store, site: site)
-        }
+        var restored = try restoreNewPoint(of: site)
         defer { restored.end() }
         for generation in 1...(generator.chance(0.3) ? 2 : 1) {
             if generation == 2 {
                 // Its first points refer to objects of the original's store.
                 let first = restored
                 defer { first.end() }
-                restored = try retryRestore("restoring again") {
-                    let (store, point) = try checkpoint(first)
-                    return try restore(point, of: store, site: first)
-                }
+                restored = try restoreNewPoint(of: first)
             }
             try checkContents(of: restored, history: history) { history, read, partition, place in
                 let isCompacted = partition.topic == site.topics.compacted
@@ -207,6 +208,13 @@ final class BackupWorkload {
                 try history.checkDeletions(read, of: partition, in: place)
             }
             try check(restored)
+        }
+    }
+
+    private func restoreNewPoint(of site: Site) throws -> Site {
+        try retryRestore("restoring") {
+            let (store, point) = try checkpoint(site)
+            return try restore(point, of: store, site: site)
         }
     }
 
