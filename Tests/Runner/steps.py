@@ -158,7 +158,7 @@ class SwiftTests(Command):
     They run serially: only then are the reported durations theirs.
     """
 
-    def __init__(self, name, program, pattern, expected, **variables):
+    def __init__(self, name, program, pattern, expected, timeout=1800, **variables):
         super().__init__(
             name,
             program,
@@ -167,7 +167,7 @@ class SwiftTests(Command):
             "--no-parallel",
             "--filter",
             pattern,
-            timeout=1800,
+            timeout=timeout,
             **variables,
         )
         self.expected = expected

@@ -20,6 +20,9 @@ from steps import PROCESSORS, PYTHON, ROOT, Command, Pytest, SwiftTests
 BUILD = "build"
 # In seconds. A build with idle priority can wait long for a processor.
 BUILD_TIMEOUT = 4 * 3600
+# In seconds, for the address sanitizer and the simulations. One seed of `topicRestores` was seen to take 1,100 s of a
+# processor, and beside the part `mixed` a step can get as little as a quarter of one.
+COMPUTATION_TIMEOUT = 2 * 3600
 SIMULATORS = ".build/planted/release"
 DEVELOPMENT_BUILD = ".build/bin"
 ADDRESS_BUILD = ".build/address/release"
@@ -42,7 +45,7 @@ SINGLE_THREADED = (
 )
 # These targets take long for their number of tests. If they started late, they would run on alone at the end.
 SLOW_TARGETS = ["BrokerTests", "EtcdGatewayTests", "MartletClientTests"]
-ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
+ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0", "timeout": COMPUTATION_TIMEOUT}
 ACCEPTANCE_FOLDERS = ["Tests/Acceptance", "Tests/Conformance"]
 # The nightly acceptance tests by part. The part `acceptance` has those of all other files.
 ACCEPTANCE_FILES = {
@@ -258,11 +261,10 @@ def planted_bugs():
 
 def simulations():
     seconds, first = setting("SIMULATION_SECONDS", 15), os.environ["MARTLET_SEED"]
-    # A seed that has begun is finished. One of `slowMirrors` was seen to take 800 s of the processor.
+    # A seed that has begun is finished.
+    timeout = COMPUTATION_TIMEOUT + 2 * seconds
     for model in listed_by(f"{SIMULATORS}/Simulate", "list"):
-        yield Command(
-            f"simulate-{model}", f"{SIMULATORS}/Simulate", model, first, f"{seconds}s", timeout=1800 + 2 * seconds
-        )
+        yield Command(f"simulate-{model}", f"{SIMULATORS}/Simulate", model, first, f"{seconds}s", timeout=timeout)
 
 
 def setting(variable, default):

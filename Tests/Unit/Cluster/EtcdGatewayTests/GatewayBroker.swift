@@ -55,7 +55,8 @@ final class GatewayBroker {
 /// Runs `body` on an event loop with an HTTP client, until it calls `done`.
 func runOnShard(_ body: (_ eventLoop: EventLoop, _ client: HTTPClient, _ done: @escaping () -> Void) -> Void) throws {
     try EventLoop.run { eventLoop in
-        eventLoop.schedule(after: .seconds(90)) {
+        // Under the address sanitizer on a busy machine, the longest test takes more than a minute.
+        eventLoop.schedule(after: .seconds(600)) {
             Issue.record("the test does not end")
             eventLoop.stop()
         }
