@@ -45,7 +45,7 @@ SINGLE_THREADED = (
 )
 # These targets take long for their number of tests. If they started late, they would run on alone at the end.
 SLOW_TARGETS = ["BrokerTests", "EtcdGatewayTests", "MartletClientTests"]
-ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0", "timeout": COMPUTATION_TIMEOUT}
+ADDRESS_SANITIZER = {"ASAN_OPTIONS": "detect_leaks=0"}
 ACCEPTANCE_FOLDERS = ["Tests/Acceptance", "Tests/Conformance"]
 # The nightly acceptance tests by part. The part `acceptance` has those of all other files.
 ACCEPTANCE_FILES = {
@@ -220,11 +220,19 @@ def address_sanitizer():
         ADDRESS_BUILD,
         only=too_long,
         by_suite=True,
+        timeout=COMPUTATION_TIMEOUT,
         TEST_TIER="quick",
         MARTLET_SEED="1",
         **ADDRESS_SANITIZER,
     )
-    yield from swift_tests("address", ADDRESS_BUILD, without=too_long, TEST_TIER="nightly", **ADDRESS_SANITIZER)
+    yield from swift_tests(
+        "address",
+        ADDRESS_BUILD,
+        without=too_long,
+        timeout=COMPUTATION_TIMEOUT,
+        TEST_TIER="nightly",
+        **ADDRESS_SANITIZER,
+    )
 
 
 def damage():

@@ -53,10 +53,12 @@ final class GatewayBroker {
 }
 
 /// Runs `body` on an event loop with an HTTP client, until it calls `done`.
-func runOnShard(_ body: (_ eventLoop: EventLoop, _ client: HTTPClient, _ done: @escaping () -> Void) -> Void) throws {
+func runOnShard(
+    timeoutSeconds: Int64 = 90,
+    _ body: (_ eventLoop: EventLoop, _ client: HTTPClient, _ done: @escaping () -> Void) -> Void
+) throws {
     try EventLoop.run { eventLoop in
-        // Under the address sanitizer on a busy machine, the longest test takes more than a minute.
-        eventLoop.schedule(after: .seconds(600)) {
+        eventLoop.schedule(after: .seconds(timeoutSeconds)) {
             Issue.record("the test does not end")
             eventLoop.stop()
         }

@@ -58,7 +58,8 @@ import Testing
         let server = try EtcdServer(program)
         let address = try address(server)
         let large = String(repeating: "x", count: 2_000_000)
-        try runOnShard { eventLoop, client, done in
+        // Under the address sanitizer on a busy machine, this takes more than a minute.
+        try runOnShard(timeoutSeconds: 600) { eventLoop, client, done in
             var writer: GatewayBroker?
             var reader: GatewayBroker?
             writer = GatewayBroker(eventLoop, client, address) {
