@@ -182,7 +182,7 @@ package final class BackupModelRun: TimedModelRun {
             case .restoreAfterOutage:
                 try perform(.longOutage)
                 try repair()
-                try backup.checkPointDuringWrites(of: site, history: history)
+                try backup.checkRestoreDuringWrites(of: site, history: history)
             case .move:
                 let partition = site.partitions[Int.random(in: site.partitions.indices, using: &generator)]
                 let count = Int.random(in: 1...3, using: &generator)
@@ -197,32 +197,29 @@ package final class BackupModelRun: TimedModelRun {
 
     private func restoreTopics() throws {
         let restores = TopicRestoreWorkload(site: site, driver: driver)
-        defer { resumeFullRate() }
         let (store, copies) = try backup.retryRestore("beginning to restore topics") {
-            resumeFullRate()
             try restores.deleteCopies()
             try passSome()
             let (store, point) = try backup.checkpoint(site)
             try passSome()
-            slowDownWritersOfLongLogs()
             do {
-                return (store, try restores.begin(from: point))
+                let copies = try slowingWritersOfLongLogs { try restores.begin(from: point) }
+                return (store, copies)
             } catch let obstacle as NotYet where obstacle.reason.contains("is damaged") {
                 throw ModelFailure("bucket: \(obstacle.reason)")
             }
         }
-        resumeFullRate()
         let faults: [Operation] = [.kill, .losePower, .pause, .etcdAway, .longOutage]
         for fault in faults.shuffled(using: &generator).prefix(2) {
             try perform(fault)
             try passSome()
             try repair()
         }
-        slowDownWritersOfLongLogs()
-        try restores.awaitEnd(of: copies)
-        try restores.check(against: history, using: &generator)
-        try backup.verify(store, from: site)
-        resumeFullRate()
+        try slowingWritersOfLongLogs {
+            try restores.awaitEnd(of: copies)
+            try restores.check(against: history, using: &generator)
+            try backup.verify(store, from: site)
+        }
         try restores.deleteCopies()
         // The cuts of the newest points are checked, and no high watermark explains the ends of the copies.
         for _ in 0..<BackupWorkload.checkedCutCount { try backup.checkpoint(site) }
@@ -230,11 +227,11 @@ package final class BackupModelRun: TimedModelRun {
 
     /// A restore and its checks last in proportion to the logs. If the writers kept their rate meanwhile, the logs would
     /// grow by the same factor with each restore.
-    private func slowDownWritersOfLongLogs() {
+    private func slowingWritersOfLongLogs<Value>(during body: () throws -> Value) rethrows -> Value {
         history.change { $0.isQuiet = $0.records.count > 10_000 }
+        defer { history.change { $0.isQuiet = false } }
+        return try body()
     }
-
-    private func resumeFullRate() { history.change { $0.isQuiet = false } }
 
     private func delayCuts(at member: ClusterMember) throws {
         // With the longer delay, the brokers freeze jointly.

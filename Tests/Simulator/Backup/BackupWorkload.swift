@@ -175,15 +175,15 @@ final class BackupWorkload {
             return try restore(point, of: store, site: site)
         }
         defer { restored.end() }
-        try checkContents(of: restored, history: history) { _, _, _, _ in }
+        try checkContents(of: restored, history: history)
         try verify(store, from: site)
     }
 
     /// Restores a point that is taken now, while the writers go on, and checks that it shows one instant.
-    func checkPointDuringWrites(of site: Site, history: Shared<RecordHistory>) throws {
+    func checkRestoreDuringWrites(of site: Site, history: Shared<RecordHistory>) throws {
         let restored = try restoreNewPoint(of: site)
         defer { restored.end() }
-        try checkContents(of: restored, history: history) { _, _, _, _ in }
+        try checkContents(of: restored, history: history)
     }
 
     /// Restores a point that is taken now, while nobody writes, and checks that it has everything.
@@ -257,7 +257,7 @@ final class BackupWorkload {
     /// Reads a restored site, checks that it shows one instant of the history, and passes each partition to `check`.
     private func checkContents(
         of restored: Site, history: Shared<RecordHistory>,
-        _ check: (RecordHistory, CommittedRead, TopicPartition, _ place: String) throws -> Void
+        _ check: (RecordHistory, CommittedRead, TopicPartition, _ place: String) throws -> Void = { _, _, _, _ in }
     ) throws {
         try restored.awaitHealth()
         try driver.eventually("reading the restored site") {
