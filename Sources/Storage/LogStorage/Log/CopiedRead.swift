@@ -9,7 +9,7 @@ public protocol CopyLimit: AnyObject, Sendable {
 
 extension Log {
     func copy(_ request: ReadRequest, within limit: any CopyLimit) -> LogQueryResult<LogReadOutcome> {
-        beginQuery { (segments, mode) throws(ReadFailure) in
+        beginQuery(readOffset: request.offset) { (segments, mode) throws(ReadFailure) in
             if limit.isReached { return .empty }
             let outcome = try segments.read(request, mode)
             guard case .bytes(let read) = outcome else { return outcome }

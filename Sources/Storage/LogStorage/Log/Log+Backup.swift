@@ -43,7 +43,7 @@ extension Log {
     /// - Parameter maximumBytes: the most that is returned, unless the first batch alone is larger.
     public func readForBackup(_ offsets: Range<Int64>, maximumBytes: Int) -> LogQueryResult<BackupReadOutcome> {
         let end = min(offsets.upperBound, writtenOffset)
-        return beginQuery { [epochs] (segments, mode) throws(ReadFailure) in
+        return beginQuery(readOffset: offsets.lowerBound) { [epochs] (segments, mode) throws(ReadFailure) in
             var reads: [LogRead] = []
             var offset = offsets.lowerBound
             var budget = maximumBytes

@@ -34,7 +34,7 @@ extension Log {
         var seals: [SegmentSeal] = []
         var upTo = writtenOffset
         var hasTransactions = dirty.transactionChecksums
-        for index in segments.segments.indices {
+        for index in segments.segments.indices where segments.segments[index].needsSync {
             let segment = segments.segments[index]
             if segment.isDirty, index == last, !includingActive {
                 upTo = min(upTo, segment.baseOffset)
@@ -146,6 +146,8 @@ extension Log {
 }
 
 extension Segment {
+    fileprivate var needsSync: Bool { isDirty || needsSealing }
+
     fileprivate mutating func sealed() {
         needsSealing = false
         allocatedSize = writtenSize

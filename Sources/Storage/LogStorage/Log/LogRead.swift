@@ -98,12 +98,14 @@ public enum LogQueryResult<Value: Sendable>: Sendable {
     case failed(FileError)
 }
 
-/// A query of a log that needs the disk. The job has its own copy of the log's segments and may run on any thread.
+/// A query of a log that needs the disk. The job has its own copy of the segments and may run on any thread.
 public struct LogJob<Value: Sendable>: Sendable {
     typealias Query = @Sendable (inout SegmentSet, ReadMode) throws(ReadFailure) -> Value
 
     var segments: SegmentSet
     let query: Query
+    /// See `Log.beginQuery`.
+    let readOffset: Int64?
     /// nil for a query that came while the log was being truncated: the job does nothing, and `finish` repeats the
     /// query.
     let generation: UInt64?
@@ -117,19 +119,10 @@ public struct LogJob<Value: Sendable>: Sendable {
 
     /// Blocks until the disk has done the read.
     public func run() -> LogJobResult<Value> {
-        if generation == nil {
-            return LogJobResult(job: self, segments: segments, outcome: .failure(segments.location.unreadable))
-        }
+        if generation == nil { return LogJobResult(job: self, segments: segments, outcome: .failure(.needsDisk)) }
         var segments = segments
-        do {
-            let value = try query(&segments, .blocking)
-            return LogJobResult(job: self, segments: segments, outcome: .success(value))
-        } catch .file(let error) {
-            return LogJobResult(job: self, segments: segments, outcome: .failure(error))
-        } catch {
-            // A blocking read handles every other failure itself.
-            return LogJobResult(job: self, segments: segments, outcome: .failure(segments.location.unreadable))
-        }
+        let outcome = Result { () throws(ReadFailure) in try query(&segments, .blocking) }
+        return LogJobResult(job: self, segments: segments, outcome: outcome)
     }
 }
 
@@ -137,9 +130,9 @@ public struct LogJob<Value: Sendable>: Sendable {
 public struct LogJobResult<Value: Sendable>: Sendable {
     let job: LogJob<Value>
     let segments: SegmentSet
-    let outcome: Result<Value, FileError>
+    let outcome: Result<Value, ReadFailure>
 
-    init(job: LogJob<Value>, segments: consuming SegmentSet, outcome: Result<Value, FileError>) {
+    init(job: LogJob<Value>, segments: consuming SegmentSet, outcome: Result<Value, ReadFailure>) {
         // The results of many jobs may wait for a busy shard.
         segments.closeFiles()
         self.job = job
@@ -177,7 +170,9 @@ extension Log {
             if isTruncating { throw .needsDisk }
             return .ready(try segments.read(request, .cached))
         } catch {
-            return deferred(error) { (segments, mode) throws(ReadFailure) in try segments.read(request, mode) }
+            return deferred(error, readOffset: request.offset) { (segments, mode) throws(ReadFailure) in
+                try segments.read(request, mode)
+            }
         }
     }
 
@@ -218,34 +213,42 @@ extension Log {
 
     private static var recentBytes: Int64 { Threshold.recentBytes.isSmall ? 512 : 8 << 20 }
 
-    /// Completes a query with the result of its job. Returns a new job if the log was cut meanwhile. During a
-    /// truncation it always does, so the caller should wait until that has ended.
+    /// Completes a query with the result of its job. May return a new job if the log was cut meanwhile, or if the first
+    /// job had too few segments. During a truncation it always does, so the caller should wait until that has ended.
     public func finish<Value>(_ result: LogJobResult<Value>) -> LogQueryResult<Value> {
-        guard result.job.generation == generation else { return beginQuery(result.job.query) }
+        let job = result.job
+        guard job.generation == generation else { return beginQuery(readOffset: job.readOffset, job.query) }
         segments.absorb(result.segments)
         switch result.outcome {
         case .success(let value): return .ready(value)
-        case .failure(let error): return .failed(error)
+        case .failure(.needsAllSegments): return beginQuery(readOffset: nil, job.query)
+        case .failure(.file(let error)): return .failed(error)
+        // A blocking read handles every other failure itself.
+        case .failure: return .failed(location.unreadable)
         }
     }
 
-    func beginQuery<Value>(_ query: @escaping LogJob<Value>.Query) -> LogQueryResult<Value> {
+    /// - Parameter readOffset: for a query that uses only `SegmentSet.read`, the lowest offset that it reads. Its job
+    ///   then gets a subset of the segments.
+    func beginQuery<Value>(readOffset: Int64? = nil, _ query: @escaping LogJob<Value>.Query) -> LogQueryResult<Value> {
         includingBuffer {
             do throws(ReadFailure) {
                 if isTruncating { throw .needsDisk }
                 return .ready(try query(&segments, .cached))
             } catch {
-                return deferred(error, query)
+                return deferred(error, readOffset: readOffset, query)
             }
         }
     }
 
     /// The result of a query that could not be served from memory.
-    private func deferred<Value>(_ failure: ReadFailure, _ query: @escaping LogJob<Value>.Query) -> LogQueryResult<
-        Value
-    > {
+    private func deferred<Value>(
+        _ failure: ReadFailure, readOffset: Int64?, _ query: @escaping LogJob<Value>.Query
+    ) -> LogQueryResult<Value> {
         if case .file(let error) = failure { return .failed(error) }
-        return .needsDisk(LogJob(segments: segments, query: query, generation: isTruncating ? nil : generation))
+        let needed = readOffset.map { segments.subset(forReadAt: $0) } ?? segments
+        return .needsDisk(
+            LogJob(segments: needed, query: query, readOffset: readOffset, generation: isTruncating ? nil : generation))
     }
 }
 
@@ -254,7 +257,7 @@ extension SegmentSet {
         // The segment may have been deleted since the query began.
         guard request.offset >= segments[0].baseOffset else { return .offsetOutOfRange }
         var index = index(containing: request.offset)
-        while index < segments.count, segments[index].baseOffset < request.upTo || index == 0 {
+        while index < segments.count, segments[index].baseOffset < request.upTo {
             if segments[index].writtenSize == 0, segments[index].damage.isEmpty {
                 index += 1
                 continue
@@ -274,6 +277,7 @@ extension SegmentSet {
                         count: Int(range.upperBound - range.lowerBound), nextOffset: nextOffset))
             }
         }
+        if let firstOmittedOffset, firstOmittedOffset < request.upTo { throw .needsAllSegments }
         return .empty
     }
 }

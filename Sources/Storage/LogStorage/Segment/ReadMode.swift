@@ -13,6 +13,8 @@ enum ReadMode: Sendable {
 enum ReadFailure: Error, Equatable {
     /// The data is not in memory: repeat the query with a blocking read.
     case needsDisk
+    /// The read goes on past the end of a `SegmentSet.subset`: repeat the query with all segments.
+    case needsAllSegments
     case file(FileError)
     /// No valid batch begins at this position. The next one should have had `expectedOffset` or a later offset.
     case damaged(position: Int64, expectedOffset: Int64)

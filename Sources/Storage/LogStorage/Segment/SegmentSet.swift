@@ -2,7 +2,7 @@ import MartletFiles
 
 /// The segments of one log, oldest first; the last is the active one. There is always one.
 ///
-/// A value: a copy of it serves queries on the blocking pool while the log changes its own.
+/// A value: a copy of it, or a `subset`, serves queries on the blocking pool while the log changes its own.
 struct SegmentSet: Sendable {
     private static let mostOpenSealedSegments = 4
 
@@ -11,6 +11,8 @@ struct SegmentSet: Sendable {
     var hints = PositionHints()
     /// The base offsets of the sealed segments that reads may have opened, in the order of their opening.
     var openSealedSegments: [Int64] = []
+    /// In a `subset` that lacks later segments, the base offset of the first of those.
+    var firstOmittedOffset: Int64?
 
     var active: Segment {
         @inline(__always) get { segments[segments.count - 1] }
@@ -33,6 +35,18 @@ struct SegmentSet: Sendable {
         return segments[index].baseOffset == baseOffset ? index : nil
     }
 
+    /// The segment with `offset` and the next one, which has the first batch if a gap reaches to the end of the former.
+    /// It is only for `read`, which notices when it needs more.
+    ///
+    /// A job copies its segments, and `absorb` merges them again. If each read did that with all of them, the time to
+    /// read a whole log would grow with the square of their number.
+    func subset(forReadAt offset: Int64) -> SegmentSet {
+        let included = segments[index(containing: offset)...].prefix(2)
+        let firstOmitted = segments[included.endIndex...].first
+        return SegmentSet(
+            location: location, segments: Array(included), hints: hints, firstOmittedOffset: firstOmitted?.baseOffset)
+    }
+
     /// To be called before a segment is read. It closes the files of an earlier one, because one query can go through more
     /// segments than the process may have open files.
     mutating func willRead(_ index: Int) {
@@ -52,7 +66,7 @@ struct SegmentSet: Sendable {
     }
 
     /// Bytes of all segments.
-    var size: Int64 { segments.reduce(0) { $0 + $1.size } }
+    var size: Int64 { segments.totalSize }
 
     /// Merges what a copy has found out (compared blocks, damage, rebuilt indexes) about the segments that still exist.
     mutating func absorb(_ other: SegmentSet) {
@@ -76,4 +90,9 @@ struct SegmentSet: Sendable {
             }
         }
     }
+}
+
+extension [Segment] {
+    /// In bytes.
+    var totalSize: Int64 { reduce(0) { $0 + $1.size } }
 }

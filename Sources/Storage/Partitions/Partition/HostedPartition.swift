@@ -90,7 +90,7 @@ public final class HostedPartition {
 
     /// Counts the files that a query has opened. One request can query more logs than there may be open files.
     func countOpenFiles() {
-        guard !replica.isClosed, log.openFileCount > 0 else { return }
+        guard !replica.isClosed else { return }
         resources.disk.descriptors.touch(log)
         resources.disk.descriptors.trimIfUrgent()
     }
