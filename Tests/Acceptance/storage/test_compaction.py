@@ -4,6 +4,7 @@ import re
 import time
 
 import pytest
+from confluent_kafka import Producer
 
 from testkit import brokers, clients, records
 from testkit.cli import call
@@ -91,6 +92,26 @@ def compact_over_restarts(broker, codec):
     assert newest(clients.KafkaPython().consume(broker, "compacted", 0)) == newest(found)
     assert not list(partition.glob("*.cleaned")) and not list(partition.glob("*.swap"))
     return partition
+
+
+def test_librdkafka_reads_past_segments_whose_records_are_all_superseded(make_broker):
+    """See findings/librdkafka-takes-empty-batches-for-a-large-record.sh."""
+    broker = make_broker(settings=SETTINGS).start()
+    clients.create_topic(broker, "compacted", 1, **TOPIC | {"cleanup.policy": "delete"})
+    producer = Producer({"bootstrap.servers": broker.address, "log_level": 0})
+    for _ in range(20):
+        # Each record needs a segment of its own.
+        producer.produce("compacted", key=b"key", value=bytes(600_000))
+    assert producer.flush(60) == 0
+    # A second pass would merge the segments anyway, so the first one has to find all of them complete.
+    broker.stop()
+    broker.start()
+    call(broker, "config", "set", "cleanup.policy=compact", "--topic", "compacted")
+
+    def offsets():
+        return [record.offset for record in clients.Confluent().consume(broker, "compacted", 0)]
+
+    wait_until(lambda: offsets() == [18, 19], seconds=120)
 
 
 @pytest.mark.nightly

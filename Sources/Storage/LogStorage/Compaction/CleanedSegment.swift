@@ -6,6 +6,7 @@ import MartletRecords
 /// Writes the segment that replaces a group of others, in files with `.cleaned` names.
 struct CleanedSegment: ~Copyable {
     private(set) var segment: Segment
+    private(set) var hasRecords = false
     private let location: LogLocation
     private let indexInterval: Int
     private let file: any File
@@ -33,6 +34,7 @@ struct CleanedSegment: ~Copyable {
         guard segment.size + Int64(batch.count) <= Int64(Int32.max) else {
             throw .outgrown(segment: segment.baseOffset)
         }
+        if header.recordCount > 0 { hasRecords = true }
         segment.offsetChecksums.add(header, at: segment.size)
         segment.add(header, at: segment.size, indexInterval: indexInterval)
         do {

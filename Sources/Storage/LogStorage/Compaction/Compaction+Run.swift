@@ -14,13 +14,24 @@ extension Compaction {
         var cleaner = SegmentCleaner(self, mappedEnd: mappedEnd, scratch, options)
         var result = CompactionResult()
         var list = try disk { () throws(FileError) in try CompactedSegments(in: location) }
-        for group in groups(upTo: mappedEnd) {
-            let replacement = try cleaner.clean(group, map, host)
-            if let replacement { try replace(with: replacement, host) }
-            let compacted = replacement?.segment ?? group[0]
+        // A segment without records is merged with the next group, even if that is full. Otherwise:
+        //
+        // 1. All records of twenty full segments are superseded. Each segment keeps the header of its last batch.
+        // 2. A fetch reads one segment, so a consumer gets twenty responses without a record.
+        // 3. librdkafka 2.16 doubles its fetch size after each, and reports MSG_SIZE_TOO_LARGE from the eleventh on.
+        var emptied: Segment?
+        for var group in groups(upTo: mappedEnd) {
+            result.bytesBefore += group.totalSize
+            if let emptied, canPrepend(emptied, to: group) {
+                group.insert(emptied, at: 0)
+                result.bytesAfter -= emptied.size
+            }
+            let outcome = try cleaner.clean(group, map, host)
+            if let replacement = outcome.replacement { try replace(with: replacement, host) }
+            let compacted = outcome.replacement?.segment ?? group[0]
             try disk { () throws(FileError) in try list.add(compacted, firstOffset: segments[0].baseOffset) }
-            result.bytesBefore += group.reduce(0) { $0 + $1.size }
             result.bytesAfter += compacted.size
+            emptied = outcome.hasRecords ? nil : compacted
         }
         result.cleanedOffset = mappedEnd
         result.isPartial = mappedEnd < upTo
@@ -78,7 +89,7 @@ extension Compaction {
             if let first = groups.last?.first, size <= configuration.segmentLimit,
                 offsetEntries <= configuration.indexCapacity(entrySize: OffsetIndexEntry.size),
                 timeEntries <= configuration.indexCapacity(entrySize: TimeIndexEntry.size),
-                segment.nextOffset - 1 - first.baseOffset <= Int64(Int32.max)
+                first.canIndexOffsets(of: segment)
             {
                 groups[groups.count - 1].append(segment)
             } else {
@@ -89,6 +100,11 @@ extension Compaction {
             }
         }
         return groups
+    }
+
+    /// Whether the offsets and positions of the merged segment would fit its indexes.
+    private func canPrepend(_ segment: Segment, to group: [Segment]) -> Bool {
+        group.allSatisfy(segment.canIndexOffsets) && segment.size + group.totalSize <= Int64(Int32.max)
     }
 
     private func replace(
@@ -111,6 +127,13 @@ extension Compaction {
         } catch {
             throw .file(error)
         }
+    }
+}
+
+extension Segment {
+    /// Kafka's indexes store an offset as its distance from the base offset, in a signed number of 32 bits.
+    fileprivate func canIndexOffsets(of later: Segment) -> Bool {
+        later.nextOffset - 1 - baseOffset <= Int64(Int32.max)
     }
 }
 

@@ -31,10 +31,18 @@ struct SegmentCleaner: ~Copyable {
         case rebuilt(RecordBatchHeader)
     }
 
-    /// Writes one segment for the whole group; nil if the group is a single segment in which nothing changes.
+    /// What is left of a group of segments.
+    struct Outcome {
+        /// nil if the group is a single segment in which nothing changes.
+        var replacement: SegmentReplacement?
+        /// False if only the headers of batches are left. A transaction's marker counts as a record.
+        var hasRecords: Bool
+    }
+
+    /// Writes one segment for the whole group.
     mutating func clean(
         _ group: [Segment], _ map: borrowing OffsetMap, _ host: some CompactionHost
-    ) throws(CompactionError) -> SegmentReplacement? {
+    ) throws(CompactionError) -> Outcome {
         guard let first = group.first, let last = group.last else { preconditionFailure("a group has segments") }
         let location = compaction.location
         do {
@@ -48,11 +56,13 @@ struct SegmentCleaner: ~Copyable {
             }
             // A segment whose gaps recovery could not know gets its checksums now.
             if first.offsetChecksums.isEmpty, !target.segment.offsetChecksums.isEmpty { isChanged = true }
+            let hasRecords = target.hasRecords
             guard isChanged else {
                 try SegmentReplacement.remove(first.baseOffset, location)
-                return nil
+                return Outcome(replacement: nil, hasRecords: hasRecords)
             }
-            return try target.finish(nextOffset: last.nextOffset, replacing: group.map(\.baseOffset))
+            let replacement = try target.finish(nextOffset: last.nextOffset, replacing: group.map(\.baseOffset))
+            return Outcome(replacement: replacement, hasRecords: hasRecords)
         } catch let error as CompactionError {
             try? SegmentReplacement.remove(first.baseOffset, location)
             throw error

@@ -73,7 +73,7 @@ struct CompactionTests {
     }
 
     @Test func segmentsThatFitTogetherBecomeOne() throws {
-        for round in 0..<200 { try harness.append([Keyed("k\(round % 10)", "v\(round)")]) }
+        for round in 0..<200 { try harness.append([Keyed("k\(round / 20)", "v\(round)")]) }
         try harness.roll()
         let segments = harness.log.segmentCount
         #expect(segments > 4)
@@ -85,6 +85,18 @@ struct CompactionTests {
         #expect(try harness.names(".log").count == harness.log.segmentCount)
         #expect(try harness.names().filter { $0.contains(".cleaned") || $0.contains(".swap") } == [])
         #expect(try harness.table().count == 10)
+    }
+
+    @Test func aSegmentWithoutRecordsIsMergedWithTheNextOne() throws {
+        let fillsASegment = String(repeating: "x", count: 3000)
+        for key in ["a", "a", "a", "b", "c", "c", "active"] { try harness.append([Keyed(key, fillsASegment)]) }
+        try #require(harness.log.segmentCount == 7)
+        let sizeBefore = harness.log.size
+        let result = try #require(try harness.compact())
+        #expect(result.bytesBefore - result.bytesAfter == sizeBefore - harness.log.size)
+        try harness.reopen(cleanly: false, recoveryPoint: 0)
+        #expect(harness.log.storedSlices.map(\.offsets) == [0..<3, 3..<4, 4..<6, 6..<7])
+        #expect(try harness.batches().map(\.header.baseOffset) == [2, 3, 5, 6])
     }
 
     @Test func tombstonesGoWhenTheirTimeIsOver() throws {

@@ -150,7 +150,7 @@ struct CompactionTransactionTests {
 
     @Test func aSegmentKeepsItsEnd() throws {
         for round in 0..<4 {
-            _ = round
+            try harness.append([Keyed("kept\(round)", String(repeating: "x", count: 400))])
             try harness.append([Keyed("a", String(repeating: "x", count: 3500))])
         }
         try harness.roll()
@@ -159,18 +159,20 @@ struct CompactionTransactionTests {
         // One batch without records in each; together they may become one segment later.
         #expect(try harness.names(".log") == starts)
         let empty = try harness.batches().filter { $0.header.recordCount == 0 }
-        #expect(empty.map(\.header.baseOffset) == [0, 1, 2])
+        #expect(empty.map(\.header.baseOffset) == [1, 3, 5])
         try harness.reopen(cleanly: false, recoveryPoint: 0)
-        #expect(try harness.batches().count >= 4)
+        #expect(try harness.batches().count >= 8)
         try pass()
         #expect(try harness.batches().filter { $0.header.recordCount == 0 }.count < 3)
     }
 
     @Test func headersWithoutRecordsHaveNoTime() throws {
-        try harness.append([Keyed("a", String(repeating: "x", count: 3500))], KeyedOptions(timestamp: 9000))
+        let lastOfItsProducer = KeyedOptions(timestamp: 9000, producer: (1, 0, 0))
+        try harness.append([Keyed("a", String(repeating: "x", count: 3500))], lastOfItsProducer)
         try harness.append([Keyed("a", String(repeating: "x", count: 3500))], KeyedOptions(timestamp: 5000))
         try harness.append([Keyed("b", String(repeating: "x", count: 3500))], KeyedOptions(timestamp: 4000))
         try harness.compact()
+        try #require(try harness.batches().first?.header.recordCount == 0)
         for isReopened in [false, true] {
             if isReopened { try harness.reopen(cleanly: false, recoveryPoint: 0) }
             #expect(harness.settle(harness.log.offset(forTimestamp: 4500))?.offset == 1)

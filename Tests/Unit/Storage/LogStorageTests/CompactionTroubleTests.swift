@@ -254,21 +254,20 @@ struct CompactionTroubleTests {
         }
         disk.withFaults { $0.coldReads = 0 }
         let host = DirectHost(harness.log)
-        var between: [LogReadOutcome] = []
-        host.onInstall = { [harness] in between.append(harness.settle(harness.log.finish(early.run()))) }
-        try harness.compact(host: host)
-        between.append(harness.settle(harness.log.finish(late.run())))
-        for outcome in between {
+        func expectCurrentBatch(from job: LogJob<LogReadOutcome>) throws {
+            let outcome = harness.settle(harness.log.finish(job.run()))
             guard case .bytes(let read) = outcome else {
                 Issue.record("\(outcome)")
-                continue
+                return
             }
-            var bytes = [UInt8](repeating: 0, count: read.count)
-            _ = try bytes.withUnsafeMutableBytes { try read.segment.file.read(into: $0, at: read.position) }
+            let bytes = try #require(try [read].loadBytes())
             let batch = try bytes.withUnsafeBytes { try StoredBatch(try RecordBatchView($0)) }
             let first = try harness.batches(from: 5).first
             #expect(batch.header == first?.header)
         }
+        host.onInstall = { #expect(throws: Never.self) { try expectCurrentBatch(from: early) } }
+        try harness.compact(host: host)
+        try expectCurrentBatch(from: late)
         var still = [UInt8](repeating: 0, count: held.count)
         _ = try still.withUnsafeMutableBytes { try held.segment.file.read(into: $0, at: held.position) }
         #expect(still == expected)
