@@ -102,9 +102,11 @@ extension Compaction {
         return groups
     }
 
-    /// Whether the offsets and positions of the merged segment would fit its indexes.
     private func canPrepend(_ segment: Segment, to group: [Segment]) -> Bool {
-        group.allSatisfy(segment.canIndexOffsets) && segment.size + group.totalSize <= Int64(Int32.max)
+        // The headers of very many producers would be copied again for each group.
+        guard segment.size <= group.totalSize else { return false }
+        let canIndexPositions = segment.size + group.totalSize <= Int64(Int32.max)
+        return canIndexPositions && group.allSatisfy(segment.canIndexOffsets)
     }
 
     private func replace(

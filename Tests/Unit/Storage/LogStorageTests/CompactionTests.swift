@@ -99,6 +99,13 @@ struct CompactionTests {
         #expect(try harness.batches().map(\.header.baseOffset) == [2, 3, 5, 6])
     }
 
+    @Test func aSegmentThatIsFullOfHeadersGrowsNoFurther() throws {
+        for id in Int64(0)..<300 { try harness.append([Keyed("a", "1")], KeyedOptions(producer: (id, 0, 0))) }
+        try harness.compact()
+        #expect(try harness.batches().count == 300)
+        #expect(harness.log.storedSlices.allSatisfy { $0.bytes < 2 * harness.configuration.segmentBytes })
+    }
+
     @Test func tombstonesGoWhenTheirTimeIsOver() throws {
         configure { $0.deleteRetentionMs = 1000 }
         try harness.append([Keyed("a", "1"), Keyed("b", "1")])
