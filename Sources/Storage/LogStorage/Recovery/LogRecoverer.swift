@@ -37,8 +37,7 @@ struct LogRecoverer {
     /// The content of the leader epochs' file. Its first offset was the log's start when it was written.
     var storedEpochs = LeaderEpochCache()
     /// The highest offset at which a batch behind a gap can end. Only compaction makes gaps, and it stays below the
-    /// recovery point, unless a follower has replicated them; that is known exactly after a clean stop, and does not
-    /// matter for a topic that is not compacted.
+    /// recovery point. But a follower can replicate gaps above it, so after a crash a log with gaps has no limit.
     var gapLimit: Int64 = .max
     /// The base offset of the first segment whose derived files cannot be believed. Batches are read again from there.
     var rebuildFrom = Int64.max
@@ -152,9 +151,9 @@ struct LogRecoverer {
         // was durable if the snapshot after it was written.
         let lowest = inventory.snapshots.contains(firstFile) ? firstFile : segments[0].baseOffset
         recoveryPoint = max(known ?? (wasCleanShutdown ? segments[segments.count - 1].baseOffset : lowest), lowest)
-        if let known, wasCleanShutdown || !configuration.cleanupPolicy.contains(.compact) && !hasGaps {
-            gapLimit = known
-        }
+        // Only a log with gaps has offset checksums, so they stand in for a marker that was lost.
+        let mayHaveGaps = hasGaps || inventory.hasOffsetChecksums
+        if let known, wasCleanShutdown || !mayHaveGaps { gapLimit = known }
         if !hasEpochs { try rebuildEpochs() }
         if inventory.hasCompactedSegments { try checkCompactedSegments() }
         if inventory.hasOffsetChecksums {

@@ -1,6 +1,7 @@
 import MartletFiles
 import MartletLogModels
 import MartletLogStorage
+import MartletRecords
 import MartletSimulatedDisk
 import Testing
 
@@ -41,6 +42,32 @@ import Testing
         try damaged.reopen(cleanly: false, recoveryPoint: damaged.log.logEndOffset)
         _ = damaged.read(from: 5)
         #expect(damaged.log.corruptOffsets == [0..<9])
+    }
+
+    @Test(arguments: ["offset-gaps", "offset-checksums"])
+    func aReplicatedGapAboveTheRecoveryPointIsNoDamage(lostFile: String) throws {
+        let recoveryPoint = intact.log.logEndOffset
+        try intact.append(Batch())
+        var batch = Batch().bytes
+        try batch.withUnsafeMutableBytes {
+            try MutableRecordBatchView($0).assign(baseOffset: 100, partitionLeaderEpoch: 0)
+        }
+        try #require(try intact.append(batch, origin: .replication).baseOffset == 100)
+        try intact.fileSystem.removeFile(intact.path(lostFile))
+        try intact.reopen(cleanly: false, recoveryPoint: recoveryPoint)
+        #expect(try intact.served().batches.last == 100...100)
+    }
+
+    @Test(arguments: 32..<63) func aLastBatchThatNoIndexReachesIsDamaged(raisedBit: Int) throws {
+        let before = try damaged.served()
+        try damaged.append(Batch())
+        let activeLog = try #require(try damaged.names(".log").last)
+        var bytes = try damaged.content(activeLog)
+        let position = bytes.count - Batch().bytes.count
+        bytes[position + 7 - raisedBit / 8] |= 1 << UInt8(raisedBit % 8)
+        try damaged.replace(activeLog, with: bytes)
+        try damaged.reopen(cleanly: false, recoveryPoint: before.end + 1)
+        #expect(try damaged.served() == ServedLog(start: 0, end: before.end + 1, batches: before.batches))
     }
 
     @Test func theScrubberFindsIt() throws {

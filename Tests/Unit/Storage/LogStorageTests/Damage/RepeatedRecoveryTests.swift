@@ -115,8 +115,6 @@ struct RepeatedRecoveryTests {
                 }
             }
         }
-        // Of a compacted log's end a clean stop tells more than is known after a crash.
-        if isClean, configuration.cleanupPolicy.contains(.compact) { return }
         try checkInterrupted(
             segments, configuration, isClean: isClean, recoveryPoint: recoveryPoint, served: served, sourceLocation)
     }
@@ -181,11 +179,11 @@ struct RepeatedRecoveryTests {
         #expect(try harness.fileSystem.list("/t-0").filter { $0.hasSuffix(".log") }.count == 2)
     }
 
-    /// In a compacted log, where offsets may be missing.
+    /// The policy of compaction alone explains no gap.
     @Test(arguments: [true, false]) func aRaisedOffsetOfTheLastBatchEndsNoLogElsewhere(isClean: Bool) throws {
         var configuration = LogConfiguration.small
         configuration.cleanupPolicy = .compact
-        for bit in isClean ? 4..<63 : 32..<63 {
+        for bit in 4..<63 {
             var last = Self.batch(at: 5, count: 5)
             last[7 - bit / 8] |= 1 << UInt8(bit % 8)
             try check(
