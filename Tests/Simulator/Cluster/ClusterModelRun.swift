@@ -19,7 +19,7 @@ package struct ClusterModelRun: TimedModelRun {
     let world = SharedModel(isReplicated: true)
     let etcd = SimulatedEtcd()
     let metadata: CurrentMetadata
-    let audit = ReplicaAudit()
+    let audit: ReplicaAudit
     private let moves = MoveAudit()
     private let hasBalancer: Bool
     let members: [ClusterMember]
@@ -69,6 +69,7 @@ package struct ClusterModelRun: TimedModelRun {
         hasBalancer = moreSettings.contains { $0.0 == "martlet.balancer.enable" }
         simulation = Simulation(seed: generator.next())
         metadata = CurrentMetadata(of: "test", in: etcd)
+        audit = ReplicaAudit(of: "test", in: etcd)
         let usualShardCount = Int.random(in: 1...2, using: &generator)
         let settings = [
             ("min.insync.replicas", "2"),
@@ -272,7 +273,7 @@ package struct ClusterModelRun: TimedModelRun {
         while simulation.now < end, !isDone() {
             simulation.step(until: end)
             if metadata.update() {
-                audit.take(metadata.image)
+                audit.updateMetadata()
                 try moves.check(metadata.image)
             }
             if let failure = audit.failure ?? world.change({ $0.failure }) { throw failure }

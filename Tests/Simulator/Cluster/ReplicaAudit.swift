@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletEtcdModels
 import MartletLogStorage
 import MartletMetadata
 import MartletModelSupport
@@ -27,10 +28,21 @@ final class ReplicaAudit: Sendable {
     }
 
     private let state = Mutex(State())
+    private let metadata: Mutex<CurrentMetadata>
+
+    init(of cluster: String, in etcd: SimulatedEtcd) {
+        metadata = Mutex(CurrentMetadata(of: cluster, in: etcd))
+    }
 
     var failure: ModelFailure? { state.withLock { $0.failure } }
 
+    /// Reads the metadata first, because the run does not see every step. Otherwise:
+    ///
+    /// 1. An eligible replica closes its logs. The other brokers go on within that one call of the run.
+    /// 2. A follower joins the in-sync replicas, which ends that eligibility. The high watermark advances.
+    /// 3. By the metadata from before the call, a replica may lead that lacks committed records.
     func observe(_ replica: Partition) {
+        updateMetadata()
         state.withLock { $0.change(replica.id) { try $0.observe(replica) } }
     }
 
@@ -40,7 +52,9 @@ final class ReplicaAudit: Sendable {
     }
 
     /// Takes up what etcd has now.
-    func take(_ image: ClusterImage) {
+    func updateMetadata() {
+        guard metadata.withLock({ $0.update() }) else { return }
+        let image = metadata.withLock { $0.image }
         state.withLock { state in
             state.emptied = state.emptied.filter { image.brokers[$0.key]?.epoch == $0.value }
             for topic in image.topics.all {
