@@ -328,6 +328,16 @@ def test_a_job_with_two_letters_is_sent_once(broker, queue, copies):
     assert numbers(sent_back(broker)) == [0, 1]
 
 
+def test_a_job_with_letters_in_two_steps_is_sent_once(broker, queue):
+    """A step has 1,000 letters. The first run passes the first letter of job 0, and sends its second one."""
+    add_letters(queue, ["key"] * 1_100)
+    first = queue.letters()[0]
+    http_api.send(queue.producer, "dlq.jobs", [{name: first[name] for name in ("key", "value", "headers")}])
+    assert redrive(queue, "--letter", "dlq.jobs-0@2-1100", "--execute") == (1_099, 0, [])
+    assert redrive(queue, "--execute") == (1, 0, [])
+    assert sorted(numbers(sent_back(broker))) == list(range(1_100))
+
+
 def test_a_job_that_was_redelivered_or_skipped_is_not_sent_again(broker, queue):
     queue.set(ORDERED, BLOCKING)
     for job, key in enumerate(["ann", "bob", None, None, None]):

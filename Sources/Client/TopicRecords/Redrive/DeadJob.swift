@@ -71,11 +71,22 @@ final class SentJobs {
     private static let capacity = 500_000
 
     private var jobs: Set<JobID> = []
+    /// The jobs of which a step has left a letter open.
+    private var skippedJobs: Set<JobID> = []
+    /// Whether a job was sent after an earlier step had left one of its letters open.
+    private(set) var haveOpenLetters = false
 
     func contains(_ job: JobID) -> Bool { jobs.contains(job) }
 
-    func add(_ sent: Set<JobID>) {
-        if jobs.count + sent.count > Self.capacity { jobs = [] }
-        jobs.formUnion(sent)
+    /// Takes note of one step's outcome.
+    func add(_ sent: Set<JobID>, skipped: Set<JobID>) {
+        if !skippedJobs.isDisjoint(with: sent) { haveOpenLetters = true }
+        Self.remember(sent, in: &jobs)
+        Self.remember(skipped, in: &skippedJobs)
+    }
+
+    private static func remember(_ added: Set<JobID>, in known: inout Set<JobID>) {
+        if known.count + added.count > capacity { known = [] }
+        known.formUnion(added)
     }
 }

@@ -62,6 +62,8 @@ package final class Redrive {
     private let source: DeadLetterSource
     private let options: RedriveOptions
     private let sentJobs = SentJobs()
+    /// See `rereadIfNeeded`.
+    private var isRereading = false
     /// The progress after the last step. Only a dry run continues from it.
     private var offsets: [TopicPartition: GroupOffset]
 
@@ -165,19 +167,31 @@ package final class Redrive {
                 tally.failure = error
                 completion(tally)
             case .success(let lock):
-                runStep(mode: .execute(producer, lock), progress: lock.offsets) { tally in
+                runStep(mode: .execute(producer, lock), progress: lock.offsets) { [self] tally in
+                    rereadIfNeeded()
                     lock.release { completion(tally) }
                 }
             }
         }
     }
 
+    /// At its end, a run reads the letters once more if it has left one of a sent job open. Otherwise:
+    ///
+    /// 1. A job dies, comes back by a reset, and dies again.
+    /// 2. One step leaves its first letter open because of the reset. A later step sends the job for its second letter.
+    /// 3. The job is done, and retention deletes it. The next run sends the copy in the first letter.
+    private func rereadIfNeeded() {
+        guard rest.ranges.isEmpty, sentJobs.haveOpenLetters, !isRereading else { return }
+        isRereading = true
+        rest = source.letters.withoutEmptyRanges
+    }
+
     private func runStep(
         mode: RedriveStep.Mode, progress: [TopicPartition: GroupOffset], completion: @escaping (Tally) -> Void
     ) {
         let step = RedriveStep(
-            mode: mode, group: group, options: options, logs: source.letters, offsets: progress, sentJobs: sentJobs,
-            client: client)
+            mode: mode, group: group, options: isRereading ? .selectingNothing : options, logs: source.letters,
+            offsets: progress, sentJobs: sentJobs, client: client)
         step.run(reading: rest) { [self] result in
             var tally = Tally()
             for letter in step.letters { tally.count(letter) }

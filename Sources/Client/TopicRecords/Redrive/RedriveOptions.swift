@@ -28,6 +28,13 @@ package struct RedriveOptions {
 
     package init() {}
 
+    /// A step with these options only finishes the letters of jobs that its run has sent.
+    static var selectingNothing: RedriveOptions {
+        var options = RedriveOptions()
+        options.times = 0..<0
+        return options
+    }
+
     /// Whether jobs whose originals exist are delivered in place.
     func prefersInPlace(in group: RedrivenGroup) -> Bool { isInPlace || group.blocksKeys }
 

@@ -225,13 +225,12 @@ final class RedriveStep {
     }
 
     private func sendAndCommit(completion: @escaping AdminCompletion<Void>) {
-        let planned = plannedLetters
-        let plannedJobs = Set(planned.map(\.jobID))
+        let plannedJobs = Set(plannedLetters.map(\.jobID))
         var reservations: [TopicPartition: GroupOffset] = [:]
-        let finishing = planned + letters.filter(\.isSuperseded)
-        for partition in Set(finishing.map(\.partition)) {
+        for (partition, progress) in progress {
             let finished = finishedLetters(in: partition, afterSending: plannedJobs)
-            guard let reservation = progress[partition]?.committed(beforeSending: finished) else {
+            guard !finished.isEmpty else { continue }
+            guard let reservation = progress.committed(beforeSending: finished) else {
                 let message =
                     "the sent letters of \(partition) are too scattered to remember more: "
                     + "redrive without a filter, or trim the topic"
@@ -346,12 +345,17 @@ final class RedriveStep {
 
     private func commit(jobs sent: Set<JobID>, completion: @escaping AdminCompletion<Void>) {
         var changes: [TopicPartition: GroupOffset] = [:]
+        var skipped: Set<JobID> = []
         for (partition, progress) in progress {
-            let outcome = progress.committed(afterSending: finishedLetters(in: partition, afterSending: sent))
+            let finished = finishedLetters(in: partition, afterSending: sent)
+            for letter in openLetters[partition, default: []] where !finished.contains(letter.offset) {
+                skipped.insert(letter.job)
+            }
+            let outcome = progress.committed(afterSending: finished)
             if outcome != offsets[partition] { changes[partition] = outcome }
             offsets[partition] = outcome
         }
-        sentJobs.add(sent)
+        sentJobs.add(sent, skipped: skipped)
         guard case .execute(_, let lock) = mode else { return completion(.success(())) }
         lock.commit(changes) { result in
             guard case .failure(let error) = result, !sent.isEmpty else { return completion(result) }
