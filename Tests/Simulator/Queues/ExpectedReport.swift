@@ -12,6 +12,9 @@ struct ExpectedReport {
     let deleted: ClosedRange<Int>
     /// The jobs that can be the oldest of the lag; nil if the model cannot tell.
     let oldest: [ModelJob]?
+    /// The deleted jobs that the group may have given up for their times. Their letters wait for a worker. Until then,
+    /// they count as unfinished instead of as deleted.
+    private let deletedBeforeLetter: [ModelJob]
 
     init(of partition: ModelPartition, in model: QueueModel, at now: WallTime) {
         func dueTimes(of job: ModelJob) -> [WallTime] {
@@ -31,6 +34,10 @@ struct ExpectedReport {
         scheduled = surelyScheduledCount...possiblyScheduled.count
 
         deleted = Self.deletedCounts(in: partition)
+        deletedBeforeLetter = partition.jobs.filter { job in
+            guard job.deletedAt != nil, !job.isSurelyFinished else { return false }
+            return model.decidingSettings(of: job, during: now...now).contains { $0.refusesTime(of: job.record) }
+        }
 
         let firstLagging = certain.first { job in !possiblyScheduled.contains { $0 === job } }
         if let firstLagging, partition.unreachedGapCount(below: firstLagging.record.offset) == 0 {
@@ -55,15 +62,24 @@ struct ExpectedReport {
 
     /// - Throws: `NotYet` for a difference, since a leader may still be reading its log.
     func compare(with row: GroupReport.Row, at now: WallTime) throws {
-        guard let lag = row.lag, let details = row.share?.details else { throw NotYet("\(row.partition) has no lag") }
+        guard let lag = row.lag, let share = row.share, let details = share.details else {
+            throw NotYet("\(row.partition) has no lag")
+        }
         let scheduledCount = details.deferral?.scheduled ?? 0
+        let unfinishedCount = lag + scheduledCount
+        let pendingCount = min(Int(details.dying), deletedBeforeLetter.count { $0.record.offset >= share.start })
+        let total = (unfinished.lowerBound + deleted.lowerBound)...(unfinished.upperBound + deleted.upperBound)
         let comparisons = [
-            ("unfinished", lag + scheduledCount, unfinished), ("scheduled", scheduledCount, scheduled),
-            ("deleted", details.deleted, deleted),
+            ("unfinished", unfinishedCount, unfinished.lowerBound...(unfinished.upperBound + pendingCount)),
+            ("scheduled", scheduledCount, scheduled),
+            ("deleted", details.deleted, (deleted.lowerBound - pendingCount)...deleted.upperBound),
+            ("unfinished or deleted", unfinishedCount + details.deleted, total),
         ]
         for (kind, count, expected) in comparisons where !expected.contains(Int(count)) {
             throw NotYet("\(row.partition) has \(count) \(kind) jobs instead of \(expected): \(row)")
         }
+        // The log no longer has the time of a deleted job.
+        guard pendingCount == 0 else { return }
         let ageMs = row.lagMilliseconds(now: now)
         if let oldest, !oldest.contains(where: { now.ageMs(of: $0.record.timestamp.timestamp) == ageMs }) {
             throw NotYet("the oldest job is none of \(oldest): \(row)")
