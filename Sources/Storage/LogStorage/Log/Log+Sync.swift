@@ -116,6 +116,10 @@ extension Log {
         segmentCount == 1 && segments.active.isSmall && segments.active.allocatedSize <= Segment.blockSize
     }
 
+    private var isEverythingSynced: Bool {
+        syncState.isEverythingSynced && !segments.active.isDirty && !snapshots.hasWaiting
+    }
+
     /// The last sync before a clean stop: afterwards everything is durable and all files are complete. The log must not
     /// be used any more. nil if there is nothing to do.
     public func close() -> LogSync? {
@@ -128,19 +132,13 @@ extension Log {
         if isSmall {
             if !segments.active.offsetChecksums.isEmpty { syncState.dirty.offsetChecksums = true }
             // The next start reads the batches, which is as fast as reading indexes and a snapshot.
-            let isDurable = syncState.isEverythingSynced && !segments.active.isDirty && !snapshots.hasWaiting
-            return isDurable ? nil : makeSync(includingActive: true)
+            return isEverythingSynced ? nil : makeSync(includingActive: true)
         }
         segments.active.addTimeIndexEntry()
-        let isSnapshotCurrent =
-            snapshots.offsets.last == logEndOffset && syncedOffset == logEndOffset && !snapshots.hasWaiting
-        if isSnapshotCurrent, !syncState.dirty.leaderEpochs, !syncState.dirty.transactionChecksums,
-            !syncState.dirty.offsetChecksums, !segments.active.hasPendingIndexEntries
-        {
-            return nil
-        }
+        let isSnapshotCurrent = snapshots.offsets.last == logEndOffset
+        if isEverythingSynced, isSnapshotCurrent, !segments.active.hasPendingIndexEntries { return nil }
         segments.active.needsSealing = segments.active.exists
-        if snapshots.offsets.last != logEndOffset { snapshots.add(snapshotAtEnd(beginsSegment: false)) }
+        if !isSnapshotCurrent { snapshots.add(snapshotAtEnd(beginsSegment: false)) }
         return makeSync(includingActive: true)
     }
 }

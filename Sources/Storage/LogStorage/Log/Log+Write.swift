@@ -99,6 +99,12 @@ extension Log {
         if let group = staged.first, let index = segments.index(of: group.segment), segments.segments[index].exists {
             segments.segments[index].isDirty = true
             segments.segments[index].reservedSize = 0
+            // The write may have opened the file itself, and has then closed it. If the next sync left it out:
+            //
+            // 1. The next batch begins a new segment, which is synced. The batch is acknowledged.
+            // 2. A power loss brings back the remains of the failed write.
+            // 3. Recovery cuts the log there, and the new segment with it.
+            if segments.segments[index].log == nil { syncState.dirty.closedFiles = true }
         }
         syncState.dirty.directory = true
         syncState.writeAhead.needsDirectSync = true

@@ -89,6 +89,27 @@ struct ScarcityTests {
         #expect(try harness.offsets() == [0...0, 1...1])
     }
 
+    @Test(arguments: [false, true], UInt64(0)..<20)
+    func aFailedWriteDoesNotComeBackInFrontOfTheNextSegment(restarts: Bool, seed: UInt64) throws {
+        harness.configuration.segmentBytes = 16_384
+        try harness.reopen()
+        try harness.append(Batch(valueSize: 5_000))
+        // The segment's file is closed after a start.
+        try harness.reopen()
+        try disk.volume(of: harness.directory).sync()
+
+        disk.capacity = 0
+        #expect(throws: FileError.self) { try harness.append(Batch(valueSize: 5_000)) }
+        disk.capacity = nil
+        if restarts { try harness.reopen() }
+        try harness.append(Batch(valueSize: 12_000))
+        try #require(harness.log.segmentCount == 2)
+
+        var generator = SeededGenerator(seed: seed)
+        let recovered = try LogHarness(disk.crash(using: &generator), harness.directory, afterCrashWith: 0)
+        #expect(try recovered.offsets() == [0...0, 1...1])
+    }
+
     @Test func noIntactBatchIsCutWithoutACopy() throws {
         try writeWithoutSync(count: 3)
         var content = try harness.content(firstLog)
