@@ -71,22 +71,22 @@ final class SentJobs {
     private static let capacity = 500_000
 
     private var jobs: Set<JobID> = []
-    /// The jobs of which a step has left a letter open.
+    /// The jobs of which a step has left a letter open. It stops growing at the capacity.
     private var skippedJobs: Set<JobID> = []
-    /// Whether a job was sent after an earlier step had left one of its letters open.
-    private(set) var haveOpenLetters = false
+    /// Whether a job was sent after an earlier step may have left one of its letters open.
+    private(set) var mayHaveOpenLetters = false
 
     func contains(_ job: JobID) -> Bool { jobs.contains(job) }
 
     /// Takes note of one step's outcome.
     func add(_ sent: Set<JobID>, skipped: Set<JobID>) {
-        if !skippedJobs.isDisjoint(with: sent) { haveOpenLetters = true }
-        Self.remember(sent, in: &jobs)
-        Self.remember(skipped, in: &skippedJobs)
+        if sent.contains(where: mayHaveSkipped) { mayHaveOpenLetters = true }
+        if skippedJobs.count < Self.capacity { skippedJobs.formUnion(skipped) }
+        if jobs.count + sent.count > Self.capacity { jobs = [] }
+        jobs.formUnion(sent)
     }
 
-    private static func remember(_ added: Set<JobID>, in known: inout Set<JobID>) {
-        if known.count + added.count > capacity { known = [] }
-        known.formUnion(added)
+    private func mayHaveSkipped(_ job: JobID) -> Bool {
+        skippedJobs.contains(job) || skippedJobs.count >= Self.capacity
     }
 }

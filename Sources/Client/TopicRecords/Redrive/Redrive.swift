@@ -181,7 +181,7 @@ package final class Redrive {
     /// 2. One step leaves its first letter open because of the reset. A later step sends the job for its second letter.
     /// 3. The job is done, and retention deletes it. The next run sends the copy in the first letter.
     private func rereadIfNeeded() {
-        guard rest.ranges.isEmpty, sentJobs.haveOpenLetters, !isRereading else { return }
+        guard rest.ranges.isEmpty, sentJobs.mayHaveOpenLetters, !isRereading else { return }
         isRereading = true
         rest = source.letters.withoutEmptyRanges
     }

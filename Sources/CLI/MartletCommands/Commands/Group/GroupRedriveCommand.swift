@@ -69,7 +69,7 @@ struct GroupRedriveCommand: ParsableCommand {
             var total = Redrive.Tally()
             var isInterrupted = false
             let producer = mode.execute ? Producer(client: session.client, configuration: Redrive.producing) : nil
-            // The first interrupt lets the step end, so that nothing is sent twice. A second one ends the command.
+            // The first interrupt lets the step end, so that it is not repeated. A second one ends the command.
             session.onInterrupt = {
                 isInterrupted = true
                 session.onInterrupt = nil
