@@ -72,9 +72,12 @@ struct WriteTarget: Sendable {
     let createsGapMarker: Bool
 
     func write(_ pieces: [UnsafeRawBufferPointer]) throws(FileError) -> WriteResult {
-        if createsGapMarker {
-            _ = try location.fileSystem.open("\(location.directory)/\(LogFiles.gapMarker)", .readWriteCreate)
-        }
+        // The marker is durable before the gap is written. If one sync covered both:
+        //
+        // 1. A power loss before that sync keeps the batch behind the gap, but not the marker.
+        // 2. Recovery has no checkpoint to compare with, so it keeps the batch. More batches are acknowledged.
+        // 3. The next recovery has a checkpoint from before the gap, and cuts the log there.
+        if createsGapMarker { try location.createMarker(LogFiles.gapMarker) }
         var result = WriteResult(segmentFile: try openSegment())
         do throws(FileError) {
             for (file, write) in indexWrites { result.indexFiles.append(try openIndex(at: write.path, file)) }

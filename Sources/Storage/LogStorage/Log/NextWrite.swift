@@ -6,8 +6,8 @@ public struct NextWrite {
         case loggable
         /// It begins a segment. A replay of the write-ahead log creates no file.
         case firstInSegment
-        /// It depends on a change of the partition's directory, which only a sync of the log makes durable: the marker
-        /// for a first gap in the offsets, or the removal of what a failed write has left.
+        /// It depends on a change of the partition's directory, which only a sync of the log makes durable: the offset
+        /// checksums that a first gap needs, or the removal of what a failed write has left.
         case needsDirectorySync
         /// Its topic has `flush.messages` above 1, so no acknowledgement waits for a sync.
         case needsNoSync

@@ -116,6 +116,25 @@ import Testing
         #expect(harness.findDamage() == [1..<5])
     }
 
+    @Test(arguments: UInt64(0)..<40)
+    func aFirstGapThatSurvivesAPowerLossIsNeverCut(seed: UInt64) throws {
+        let disk = SimulatedFileSystem()
+        let harness = try LogHarness(disk, "/t-0")
+        try harness.copyBatches(at: [0, 1])
+        try disk.volume(of: harness.directory).sync()
+        try harness.copyBatches(at: [5], sync: false)
+
+        var generator = SeededGenerator(seed: seed)
+        let crashedDisk = disk.crash(using: &generator)
+        let withoutCheckpoint = try LogRecovery.recover(
+            directory: harness.directory, fileSystem: crashedDisk, configuration: harness.configuration,
+            wasCleanShutdown: false, recoveryPoint: nil, logStartOffset: nil, now: harness.now)
+        let recoveredEnd = Log(withoutCheckpoint).logEndOffset
+
+        let withCheckpoint = try LogHarness(crashedDisk, harness.directory, afterCrashWith: 2)
+        #expect(withCheckpoint.log.logEndOffset == recoveredEnd)
+    }
+
     @Test func aTruncatedBatchMayReturnWithAnotherOffset() throws {
         try replica.reopen()
         try replica.truncate(to: 17)
@@ -157,13 +176,15 @@ import Testing
 }
 
 extension LogHarness {
-    fileprivate func copyBatches(at offsets: [Int64], valueSize: Int = 10, origin: AppendOrigin = .replication) throws {
+    fileprivate func copyBatches(
+        at offsets: [Int64], valueSize: Int = 10, origin: AppendOrigin = .replication, sync: Bool = true
+    ) throws {
         var bytes = Batch(valueSize: valueSize).bytes
         for offset in offsets {
             try bytes.withUnsafeMutableBytes {
                 try MutableRecordBatchView($0).assign(baseOffset: offset, partitionLeaderEpoch: 0)
             }
-            try #require(try append(bytes, origin: origin).baseOffset == offset)
+            try #require(try append(bytes, origin: origin, sync: sync).baseOffset == offset)
         }
     }
 
