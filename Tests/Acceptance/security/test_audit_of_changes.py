@@ -4,11 +4,11 @@ import json
 
 import pytest
 
-from testkit import clients, registries
+from testkit import clients, registries, transactions
 from testkit.gray_failures import SickDisk
 from testkit.hostile import Peer
 from testkit.transaction_protocol import Request
-from testkit.waiting import wait_until
+from testkit.waiting import wait_for_value, wait_until
 
 pytestmark = pytest.mark.martlet
 BROKER_LOGGER = 8
@@ -18,6 +18,12 @@ REQUESTS = {
     "create topic new": Request("Metadata", 4, topics=[{"name": "new"}], allowAutoTopicCreation=True),
     "add partition old-1": Request("CreatePartitions", 2, topics=[{"name": "old", "count": 2, "assignments": None}]),
     "set logger root to WARN": Request("IncrementalAlterConfigs", 1, resources=[ROOT_LEVEL]),
+}
+CREATIONS_OF_THE_AUDIT = {
+    "CreateTopics": Request(
+        "CreateTopics", 5, topics=[{"name": "audit", "numPartitions": 1, "replicationFactor": 1}], timeoutMs=60_000
+    ),
+    "Metadata": Request("Metadata", 4, topics=[{"name": "audit"}], allowAutoTopicCreation=True),
 }
 
 
@@ -63,8 +69,12 @@ def test_changes_are_logged_and_made_while_the_disk_of_the_audit_is_full(make_br
         assert any(change in line and "User:ANONYMOUS" in line for line in broker.log_text().splitlines())
 
 
-def test_a_client_can_create_the_topic_of_the_audit(make_broker):
-    broker = make_broker(settings={"martlet.audit.topic": "audit"}).start()
-    topic = {"name": "audit", "numPartitions": 3, "replicationFactor": 1}
-    Request("CreateTopics", 5, topics=[topic], timeoutMs=60_000).done(Peer(broker))
-    wait_until(lambda: "create topic audit" in broker.log_text())
+@pytest.mark.parametrize("api", CREATIONS_OF_THE_AUDIT)
+def test_a_request_for_the_topic_of_the_audit_is_stored_in_that_topic(make_broker, api):
+    broker = make_broker(settings={"martlet.audit.topic": "audit", "auto.create.topics.enable": "true"}).start()
+    CREATIONS_OF_THE_AUDIT[api].call(Peer(broker))
+    transactions.settled_ends([broker], "audit")
+    with transactions.Reader(broker, "audit") as reader:
+        first = json.loads(wait_for_value(lambda: reader.values[0], bool)[0])
+    assert (first["message"], first["request"], first["change"]) == ("change requested", api, "create topic audit")
+    assert "the audit cannot be stored" not in broker.log_text()

@@ -27,7 +27,6 @@ package final class AuditLogger {
     private let loop: EventLoop
     private let nodeID: NodeID
     private let peers: Peers<AuditLogger>
-    private let topic: String?
     private let log = Logger(label: "audit")
     private var tally = AuditTally()
     private var isCollectionDue = false
@@ -38,7 +37,6 @@ package final class AuditLogger {
         self.loop = loop
         self.peers = peers
         nodeID = context.nodeID
-        topic = context.configuration.settings.auditTopic
         isComplete = context.configuration.settings.auditFile != nil || context.configuration.settings.auditTopic != nil
     }
 
@@ -65,11 +63,6 @@ package final class AuditLogger {
     /// gives the audit's topic a leader. The timer runs on this shard, because the first one may hang with its disk.
     func announce(_ changes: [String], from origin: ChangeOrigin, completion: @escaping () -> Void) {
         let lines = makeLines(changes, from: origin, stage: .requested)
-        if let topic, changes.contains(MetadataRecord.auditText(creating: topic)) {
-            // The sink would create the topic first, without the settings that the client has asked for.
-            for line in lines { log.warning(line.event.name, metadata: line.metadata(on: nodeID)) }
-            return completion()
-        }
         guard overdueCount == 0 else {
             peers.send(0) { $0.write(lines) }
             copyToLog(lines)

@@ -26,6 +26,7 @@ package final class ControllerChannel {
     var reservesProducerIDs = false { didSet { refill() } }
     /// Topics that the control plane is creating on demand.
     private var autoCreating: Set<String> = []
+    private var isCreatingAuditTopic = false
 
     init(loop: EventLoop, autoCreatesTopics: Bool) {
         self.loop = loop
@@ -126,6 +127,18 @@ package final class ControllerChannel {
 
     /// Requests the creation of an internal topic.
     package func create(_ internalTopic: String) { create([internalTopic], auditor: nil) }
+
+    /// Requests the creation of the audit's topic. It cannot share a client's request for that topic, as `create` would,
+    /// because that request waits until the audit has stored it.
+    func createAuditTopic(_ name: String) {
+        guard !isCreatingAuditTopic else { return }
+        isCreatingAuditTopic = true
+        let reply = loop.expect { [unowned self] (outcome: [String: ErrorCode]) in
+            isCreatingAuditTopic = false
+            created(outcome)
+        }
+        control?.post(.autoCreate([name], announcer: nil, reply: reply))
+    }
 
     func isCreating(_ name: String) -> Bool { autoCreating.contains(name) }
 
