@@ -11,6 +11,13 @@ import MartletRuntime
 /// Connects one shard with the control plane: sends the changes that it requests, and keeps the producer IDs that it
 /// was allocated.
 package final class ControllerChannel {
+    /// A request to create a topic on demand. Later callers share it, if they are audited alike. Otherwise the audit's
+    /// request for its own topic could join that of a client, which waits until that very topic has stored its line.
+    private struct Creation: Hashable {
+        let topic: String
+        let isAudited: Bool
+    }
+
     private static let reservedIDs = 500
 
     private let loop: EventLoop
@@ -24,9 +31,8 @@ package final class ControllerChannel {
     private var waitingForIDs: [(Int64?) -> Void]?
     /// Whether `reservedIDs` are kept in reserve, so that producers can start while etcd is unreachable.
     var reservesProducerIDs = false { didSet { refill() } }
-    /// Topics that the control plane is creating on demand.
-    private var autoCreating: Set<String> = []
-    private var isCreatingAuditTopic = false
+    /// The requests to which the control plane has not replied yet.
+    private var creations: Set<Creation> = []
 
     init(loop: EventLoop, autoCreatesTopics: Bool) {
         self.loop = loop
@@ -111,36 +117,31 @@ package final class ControllerChannel {
 
     /// Auto-creates topics that a client named. The current response says that they do not exist; a retry finds them.
     func create(_ names: [String], auditor: ChangeAuditor?) {
-        var fresh: [String] = []
-        for name in names where !autoCreating.contains(name) {
-            autoCreating.insert(name)
-            fresh.append(name)
+        var fresh: [Creation] = []
+        for name in names {
+            let creation = Creation(topic: name, isAudited: auditor != nil)
+            guard !creations.contains(creation) else { continue }
+            creations.insert(creation)
+            fresh.append(creation)
         }
         guard !fresh.isEmpty else { return }
+        let topics = fresh.map(\.topic)
         let reply = loop.expect { [unowned self] (outcome: [String: ErrorCode]) in
-            created(outcome)
-            let new = fresh.filter { outcome[$0] == ErrorCode.none }
+            creations.subtract(fresh)
+            warnOfFailures(in: outcome)
+            let new = topics.filter { outcome[$0] == ErrorCode.none }
             auditor?.report(new.map { MetadataRecord.auditText(creating: $0) }, isConfirmed: true)
         }
-        control?.post(.autoCreate(fresh, announcer: auditor?.announcer, reply: reply))
+        control?.post(.autoCreate(topics, announcer: auditor?.announcer, reply: reply))
     }
 
-    /// Requests the creation of an internal topic.
+    /// Requests the creation of a topic that the broker itself needs.
     package func create(_ internalTopic: String) { create([internalTopic], auditor: nil) }
 
-    /// Requests the creation of the audit's topic. It cannot share a client's request for that topic, as `create` would,
-    /// because that request waits until the audit has stored it.
-    func createAuditTopic(_ name: String) {
-        guard !isCreatingAuditTopic else { return }
-        isCreatingAuditTopic = true
-        let reply = loop.expect { [unowned self] (outcome: [String: ErrorCode]) in
-            isCreatingAuditTopic = false
-            created(outcome)
-        }
-        control?.post(.autoCreate([name], announcer: nil, reply: reply))
+    func isCreating(_ name: String) -> Bool {
+        creations.contains(Creation(topic: name, isAudited: false))
+            || creations.contains(Creation(topic: name, isAudited: true))
     }
-
-    func isCreating(_ name: String) -> Bool { autoCreating.contains(name) }
 
     /// Logs why a topic was not created on demand, where no response has room for the reason.
     package func warnOfFailedCreation(of topic: String, reason: String?) {
@@ -149,8 +150,7 @@ package final class ControllerChannel {
             metadata: ["topic": "\(topic)", "reason": "\(reason ?? "unknown")"])
     }
 
-    private func created(_ outcome: [String: ErrorCode]) {
-        autoCreating.subtract(outcome.keys)
+    private func warnOfFailures(in outcome: [String: ErrorCode]) {
         let failed = outcome.filter { $0.value != .none && $0.value != .topicAlreadyExists }
         guard !failed.isEmpty else { return }
         let first = failed.sorted { $0.key < $1.key }.prefix(3).map { "\($0.key) (\($0.value))" }

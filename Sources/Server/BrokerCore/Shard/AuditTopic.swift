@@ -27,7 +27,7 @@ final class AuditTopic: AuditSink {
         let partitionCount = max(topics[name]?.partitions.count ?? 1, 1)
         let index = topics.nodeID.rawValue % Int32(partitionCount)
         guard let entry = topics[name], let route = entry.route(index) else {
-            shard.controllerChannel.createAuditTopic(name)
+            shard.controllerChannel.create(name)
             done(.unknownTopicOrPartition)
             return
         }
