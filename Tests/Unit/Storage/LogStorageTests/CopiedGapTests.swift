@@ -123,16 +123,18 @@ import Testing
         try harness.copyBatches(at: [0, 1])
         try disk.volume(of: harness.directory).sync()
         try harness.copyBatches(at: [5], sync: false)
+        // The kernel can write a file back at any time. That does not make the names in its directory durable.
+        for name in try harness.names(".log") { try disk.open(harness.path(name), .readWrite).sync() }
 
         var generator = SeededGenerator(seed: seed)
         let crashedDisk = disk.crash(using: &generator)
         let withoutCheckpoint = try LogRecovery.recover(
             directory: harness.directory, fileSystem: crashedDisk, configuration: harness.configuration,
             wasCleanShutdown: false, recoveryPoint: nil, logStartOffset: nil, now: harness.now)
-        let recoveredEnd = Log(withoutCheckpoint).logEndOffset
+        try #require(Log(withoutCheckpoint).logEndOffset == 6)
 
         let withCheckpoint = try LogHarness(crashedDisk, harness.directory, afterCrashWith: 2)
-        #expect(withCheckpoint.log.logEndOffset == recoveredEnd)
+        #expect(withCheckpoint.log.logEndOffset == 6)
     }
 
     @Test func aTruncatedBatchMayReturnWithAnotherOffset() throws {
