@@ -1,5 +1,6 @@
 """A mirror between two brokers: what it fetches, the switch, and a source that changes its past."""
 
+import json
 import shutil
 import signal
 import urllib.request
@@ -39,6 +40,13 @@ def copy(source, target, *arguments):
 
 def state_is(state):
     return lambda row: row["state"] == state
+
+
+def test_a_new_mirror_has_stored_the_offsets_when_its_command_returns(source, target):
+    """The target has no topic for offsets yet, so the mirror's first round cannot store them."""
+    mirrors.commit(source, "g", "t", 0)
+    created = json.loads(mirrors.create(source, target, "t", "--json"))
+    assert (created["problem"], created["groups"]) == (None, 1)
 
 
 def test_topics_partitions_settings_and_batches_follow_the_source(source, target):

@@ -23,8 +23,8 @@ import MartletShareService
 /// 3. Have the controller align this cluster's topics, rules and settings of share groups with the survey.
 /// 4. Send the groups' offsets to their coordinators.
 ///
-/// Each step calls the next one, or `finish` with a problem. A round needs nothing of the one before, so after a crash
-/// in any step the next controller simply begins a new one.
+/// Each step calls the next one, or `finish` or `retry` with a problem. A round needs nothing of the one before, so
+/// after a crash in any step the next controller simply begins a new one.
 final class MirrorReconciler {
     private enum State {
         /// The timer begins the next round.
@@ -37,6 +37,8 @@ final class MirrorReconciler {
     private static let interval = Interval.seconds(3)
     /// The pause after a problem that is expected to pass at once, such as a coordinator that is loading.
     private static let retryInterval = Interval.milliseconds(500)
+    /// Such a problem is published when it has lasted for this long.
+    private static let retryTimeout = Interval.seconds(5)
     private static let maximumRemarks = 100
     /// An attended mirror is paused when its command has been silent for this long.
     private static let attendanceTimeout = Interval.seconds(15)
@@ -91,6 +93,8 @@ final class MirrorReconciler {
     private var isRoundRequested = false
     /// Whether `lastRound` began after the last call of `requestRound`.
     private var isLastRoundCurrent = false
+    /// The beginning of the first round since `lastRound` that was retried.
+    private var retryingSince: MonotonicTime?
     private var attendedAt: MonotonicTime
     /// Set if the mirror does not exist: there is one round then, which stores nothing.
     private let dryRun: MirrorDryRun?
@@ -321,7 +325,7 @@ final class MirrorReconciler {
         let names = round.survey.shareGroups.filter { $0.mayRead(anyOf: topics) }.map(\.name)
         manager.shares.findLocalGroups(among: names, forMirror: name) { [self] local in
             guard !hasEnded else { return }
-            guard let local else { return finishWithoutCoordinator(round) }
+            guard let local else { return retryWithoutCoordinator(round) }
             if let group = local.first {
                 round.status.problem = "share group \(group) is not mirrored: it reads other topics here"
             }
@@ -330,8 +334,8 @@ final class MirrorReconciler {
         }
     }
 
-    private func finishWithoutCoordinator(_ round: Round) {
-        finish(round, problem: "the coordinator of a share group is not available here", retriesSoon: true)
+    private func retryWithoutCoordinator(_ round: Round) {
+        retry(round, problem: "the coordinator of a share group is not available here")
     }
 
     /// Keeps a topic at its number of partitions while more would break the order of a queue here.
@@ -390,7 +394,7 @@ final class MirrorReconciler {
         let groups = round.survey.shareGroups
         manager.shares.findTopics(ofGroups: groups.map(\.name), forMirror: name) { [self] topicsByGroup in
             guard !hasEnded else { return }
-            guard let topicsByGroup else { return finishWithoutCoordinator(round) }
+            guard let topicsByGroup else { return retryWithoutCoordinator(round) }
             let sources = Dictionary(round.survey.topics.map { ($0.name, $0) }) { first, _ in first }
             for group in groups {
                 let topics = topicsByGroup[group.name, default: []]
@@ -427,7 +431,7 @@ final class MirrorReconciler {
         for group in round.groups {
             guard let coordinator = CoordinatorTopic.groups.locate(group, in: manager.host.topics)?.route.leader else {
                 manager.controllerChannel.create(CoordinatorTopic.groups.name)
-                finish(round, problem: "the topic for the offsets of groups is being created", retriesSoon: true)
+                retry(round, problem: "the topic for the offsets of groups is being created")
                 return
             }
             groupsByCoordinator[coordinator, default: []].append(group)
@@ -435,13 +439,13 @@ final class MirrorReconciler {
         round.status.groups = Int32(clamping: round.groups.count)
         let collector = ResultCollector<Void>(count: groupsByCoordinator.count) { [self] _ in
             guard !hasEnded else { return }
-            if let failure = round.offsetsFailure {
-                let reason = failure.errorMessage ?? "\(failure.errorCode)"
-                finish(
-                    round, problem: "offsets cannot be committed here: \(reason)",
-                    retriesSoon: failure.errorCode.isRetriable)
+            guard let failure = round.offsetsFailure else { return finish(round) }
+            let reason = failure.errorMessage ?? "\(failure.errorCode)"
+            let problem = "offsets cannot be committed here: \(reason)"
+            if failure.errorCode.isRetriable {
+                retry(round, problem: problem)
             } else {
-                finish(round)
+                finish(round, problem: problem)
             }
         }
         for (index, (broker, groups)) in groupsByCoordinator.enumerated() {
@@ -479,10 +483,22 @@ final class MirrorReconciler {
 
     // MARK: The end of a round
 
-    /// Publishes a round's status, and schedules the next round.
+    /// Repeats a round whose problem is expected to pass at once, and publishes that problem only if it lasts.
+    /// Otherwise a command would take it for the result:
     ///
-    /// - Parameter retriesSoon: whether the problem is expected to pass at once. It is not logged then.
-    private func finish(_ round: Round, problem: String? = nil, retriesSoon: Bool = false) {
+    /// 1. `mirror create` waits for the first round, which finds that the topic for the offsets has to be created.
+    /// 2. The command returns, although no offset is mirrored yet.
+    /// 3. A script goes on with `mirror status`, which fails because of that problem.
+    private func retry(_ round: Round, problem: String) {
+        let since = retryingSince ?? round.began
+        guard dryRun == nil, loop.now - since < Self.retryTimeout else { return finish(round, problem: problem) }
+        retryingSince = since
+        if round.isRequested { isRoundRequested = true }
+        scheduleRound(after: Self.retryInterval)
+    }
+
+    /// Publishes a round's status, and schedules the next round.
+    private func finish(_ round: Round, problem: String? = nil) {
         if let problem { round.status.problem = problem }
         if let dryRun {
             dryRun.ended(round.status)
@@ -492,19 +508,19 @@ final class MirrorReconciler {
         if excessRemarks > 0 {
             round.status.remarks = round.status.remarks.dropLast(excessRemarks) + ["and \(excessRemarks) more"]
         }
-        if let problem = round.status.problem, problem != lastRound?.status.problem, !retriesSoon {
+        if let problem = round.status.problem, problem != lastRound?.status.problem {
             log.warning(
                 "a mirror cannot follow its source, trying again",
                 metadata: ["mirror": "\(name)", "reason": "\(problem)"])
         }
         lastRound = round
         isLastRoundCurrent = !isRoundRequested
-        scheduleRound(after: pause(after: round, retriesSoon: retriesSoon))
+        retryingSince = nil
+        scheduleRound(after: pause(after: round))
     }
 
-    private func pause(after round: Round, retriesSoon: Bool) -> Interval {
+    private func pause(after round: Round) -> Interval {
         if isRoundRequested { return .zero }
-        if retriesSoon { return Self.retryInterval }
         // The duration of a failed round may be that of a timeout, and says nothing about the source's size.
         guard round.status.problem == nil else { return Self.interval }
         let pauseMs = RoundPause.milliseconds(afterRoundOf: (loop.now - round.began).milliseconds)
