@@ -26,6 +26,7 @@ package final class AttendedMirror {
     private var last: (bytes: Int64, at: MonotonicTime)?
     /// The end of each partition's source when it was first known.
     private var ends: [String: Int64] = [:]
+    private var isAwaitingLastRound = false
     private var isEnding = false
 
     package init(_ mirror: NewMirror, untilEnd: Bool, _ session: MirrorSession, completion: @escaping (Outcome) -> Void)
@@ -107,8 +108,19 @@ package final class AttendedMirror {
         guard !status.isTroubled, open.allSatisfy({ $0.partition.verifiedOffset >= ends[$0.name] ?? .max }) else {
             return
         }
-        isEnding = true
-        session.synchronize(mirror: mirror.name) { [self] _ in end(.reachedEnd) }
+        awaitLastRound()
+    }
+
+    /// Ends the command after one more round, which mirrors the groups' newest offsets. If that round has a problem,
+    /// they may be missing. The command then goes on, and `handle` tries again when the problem has passed.
+    private func awaitLastRound() {
+        guard !isAwaitingLastRound else { return }
+        isAwaitingLastRound = true
+        session.synchronize(mirror: mirror.name) { [self] status in
+            isAwaitingLastRound = false
+            guard !isEnding, status.mirrorState == .running, !status.isTroubled else { return }
+            end(.reachedEnd)
+        }
     }
 
     private func end(_ reason: PauseReason) {

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from testkit import brokers, mirrors, queues, selection
-from testkit.cli import call, run
+from testkit.cli import Terminal, call, run
 from testkit.http_api import Api
 from testkit.queues import acknowledge, numbers, offered, start_offsets, take
 from testkit.waiting import wait_until
@@ -104,6 +104,25 @@ def test_own_settings_are_kept_and_hold_up_the_promotion(source, target):
     call(target, "config", "unset", "--group", "workers", "share.auto.offset.reset")
     mirrors.promote(target)
     assert numbers(take(target, 1)) == [0]
+
+
+@nightly
+def test_a_run_until_the_end_waits_for_a_problem_of_its_last_round(source, target):
+    call(source, "topic", "create", "jobs", "--partitions", "1")
+    for _ in range(200):
+        mirrors.write(source, "jobs", "x" * 1_000)
+    call(target, "config", "set", "--group", "workers", "share.auto.offset.reset=latest")
+    command = ["mirror", "run", "--name", "m", "--from", source.address, "jobs", "--throttle", "1K", "--until-end"]
+    with Terminal(*command, "-b", target.address) as running:
+        running.read_until("mirror m fetches 1 topic")
+        call(source, "config", "set", "--group", "workers", "share.auto.offset.reset=earliest")
+        # This brings the mirror to the end, usually before a regular round has seen the new settings.
+        assert mirrors.delete_records(source, "jobs", 200) == 0
+        running.read_until("it has other settings here")
+        call(target, "config", "unset", "--group", "workers", "share.auto.offset.reset")
+        running.read_until("Run the same command again", within=120)
+        assert running.process.wait(120) == 0
+    assert "earliest" in settings(target)
 
 
 @nightly
