@@ -37,6 +37,7 @@ class Export:
         self.source, self.kafka, self.name = source, kafka, f"m{next(self.numbers)}"
         self.prefix = self.name + "-"
         self.copy = self.prefix + "t"
+        self.journal = f"__martlet-mirror-{self.name}"
         self.command = ["mirror", "run", "--name", self.name, "--from", source.address, "--prefix", self.prefix, "t*"]
         clients.create_topic(source, "t")
 
@@ -329,6 +330,23 @@ def test_what_is_refused(export, kafka):
     assert "no mirror named none" in run(kafka, "mirror", "verify", "none").stderr
 
 
+@pytest.mark.parametrize("blocked", ["journal", "copy"])
+def test_a_transaction_that_stays_open_at_the_target_is_named(export, kafka, blocked):
+    write(export.source, "t", "first")
+    export.finish()
+    topic = getattr(export, blocked)
+    foreign = Producer({"bootstrap.servers": kafka.address, "transactional.id": f"foreign-{export.name}"})
+    foreign.init_transactions(60)
+    foreign.begin_transaction()
+    foreign.produce(topic, key="foreign", value="open")
+    assert foreign.flush(60) == 0
+    with export.start("--until-end") as running:
+        running.wait_for(f"{topic}-0 cannot be read to its end at the target")
+        foreign.abort_transaction(60)
+        assert running.process.wait(120) == 0, running.lines
+    assert export.values() == ["first"]
+
+
 def test_nothing_is_lost_or_doubled_over_kills(export, kafka):
     source, values = export.source, [f"{number:0500}" for number in range(4000)]
     for start in range(0, len(values), 20):
@@ -350,9 +368,13 @@ def test_nothing_is_lost_or_doubled_over_kills(export, kafka):
         with export.start("--throttle", "100K"):
             wait_for_growth()
     with export.start("--throttle", "100K") as running:
-        for victim in (source, kafka):
-            wait_for_growth()
-            victim.restart_after_kill()
+        wait_for_growth()
+        source.restart_after_kill()
+        wait_for_growth()
+        kafka.kill()
+        # Without this, Kafka 4.3.1 was seen to leave a committed transaction open.
+        kafka.fence()
+        kafka.start()
         wait_for_growth()
         assert running.process.poll() is None, running.lines
     mirrors.commit(source, export.name, "t", 3999)

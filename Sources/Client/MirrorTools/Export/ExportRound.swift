@@ -8,6 +8,14 @@ import MartletMirroring
 import MartletRuntime
 import MartletServerAdmin
 
+/// Reads committed records of the target. It waits for as long as a transaction is open before the end of a range.
+protocol TargetReader: AnyObject {
+    /// What has not been read yet.
+    var rest: OffsetRanges { get }
+}
+
+extension RangeReader: TargetReader {}
+
 /// One round of an export: it surveys both clusters, creates and aligns the mirrored topics, hands new partitions to the exporter, and commits
 /// the offsets of groups. No topic of the target is changed before it is known to have only this mirror's records.
 final class ExportRound {
@@ -35,7 +43,8 @@ final class ExportRound {
     var pairs: [Pair] = []
     /// Whether every selected partition is being mirrored.
     var isComplete = true
-    var reader: AnyObject?
+    /// Reads the journal, or the ends of the mirrored topics.
+    var reader: (any TargetReader)?
     private var completion: ((Result<Bool, ExportTrouble>) -> Void)?
 
     init(_ export: MirrorExport, _ exporter: RecordExporter, stored: [TopicPartition: OffsetTable]?) {

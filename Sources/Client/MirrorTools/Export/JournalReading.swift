@@ -5,7 +5,7 @@ import MartletMirroring
 import MartletPlainText
 
 /// Reads the tables of an export from its journal. It reads only while somebody holds it.
-final class JournalReading {
+final class JournalReading: TargetReader {
     private var reader: RangeReader?
     private var journal = ExportJournal()
 
@@ -25,6 +25,8 @@ final class JournalReading {
             }
         }
     }
+
+    var rest: OffsetRanges { reader?.rest ?? [:] }
 
     private func loadTables(of topic: String) -> Result<[TopicPartition: OffsetTable], ClientError> {
         defer { journal = ExportJournal() }

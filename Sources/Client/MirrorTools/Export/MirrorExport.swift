@@ -22,6 +22,8 @@ package final class MirrorExport {
     private static let retryInterval = Interval.milliseconds(300)
     /// Kafka retries the write of a start offset for about 30 seconds, even if the client has given up on it.
     private static let lateWriteWindow = Interval.seconds(45)
+    /// A reader of the target is reported when it has made no progress for this long.
+    private static let stallTimeout = Interval.seconds(5)
     /// This many notes are remembered, so that each is shown once.
     private static let maximumNotes = 10_000
 
@@ -44,6 +46,8 @@ package final class MirrorExport {
     private var bytes: (transferred: Int64, shown: Int64) = (0, 0)
     /// Until then an unanswered request may still overwrite a newer start offset.
     private var lateWriteDeadline = MonotonicTime.distantPast
+    /// What the round's reader of the target had left at the last report, and since when.
+    private var unread: (ranges: OffsetRanges, since: MonotonicTime) = ([:], .distantPast)
     private var hasBegun = false
     private var isEnding = false
 
@@ -185,9 +189,10 @@ package final class MirrorExport {
     private func showProgress() {
         guard !isEnding else { return }
         let exports = exporter?.exports ?? [:]
-        let blocked = exports.filter { untilEnd && $1.table.position >= $1.read.end && $1.table.position < $1.goal }
-        let open = "a transaction is open at the source in \(named(blocked.keys.sorted().map(\.description)))"
-        session.report(.waiting(problem.map { [$0] } ?? (blocked.isEmpty ? [] : [open])))
+        let ranges = round?.reader?.rest ?? [:]
+        if ranges != unread.ranges { unread = (ranges, eventLoop.now) }
+        let reason = obstacleAtTarget ?? problem ?? obstacleAtSource
+        session.report(.waiting(reason.map { [$0] } ?? []))
         let lag = exports.values.map { max($0.read.end, $0.goal, $0.table.position) - $0.table.position }.reduce(0, &+)
         session.report(
             .progress(
@@ -195,6 +200,20 @@ package final class MirrorExport {
             ))
         bytes.shown = bytes.transferred
         eventLoop.schedule(after: .seconds(1), showProgress)
+    }
+
+    private var obstacleAtSource: String? {
+        guard untilEnd, let exports = exporter?.exports else { return nil }
+        let blocked = exports.filter { $1.table.position >= $1.read.end && $1.table.position < $1.goal }
+        guard !blocked.isEmpty else { return nil }
+        return "a transaction is open at the source in \(named(blocked.keys.sorted().map(\.description)))"
+    }
+
+    private var obstacleAtTarget: String? {
+        guard !unread.ranges.isEmpty, eventLoop.now - unread.since >= MirrorExport.stallTimeout else { return nil }
+        let partitions = named(unread.ranges.keys.sorted().map(\.description))
+        let command = session.hint("martlet txn find-hanging")
+        return "\(partitions) cannot be read to its end at the target; '\(command)' shows whether a transaction hangs"
     }
 
     private func end(completion: @escaping () -> Void) {
