@@ -49,6 +49,14 @@ def test_a_new_mirror_has_stored_the_offsets_when_its_command_returns(source, ta
     assert (created["problem"], created["groups"]) == (None, 1)
 
 
+@pytest.mark.nightly
+def test_a_problem_that_was_expected_to_pass_is_reported_if_it_lasts(source, make_broker):
+    target = make_broker("target", settings=mirrors.SETTINGS | {"offsets.topic.replication.factor": 3}).start()
+    mirrors.commit(source, "g", "t", 0)
+    created = json.loads(mirrors.create(source, target, "t", "--json"))
+    assert created["problem"] == "the topic for the offsets of groups is being created"
+
+
 def test_topics_partitions_settings_and_batches_follow_the_source(source, target):
     clients.create_topic(source, "t.wide", 3, **{"retention.ms": "123456789", "flush.messages": "77"})
     clients.create_topic(source, "other")
