@@ -116,25 +116,28 @@ import Testing
         #expect(harness.findDamage() == [1..<5])
     }
 
-    @Test(arguments: UInt64(0)..<40)
-    func aFirstGapThatSurvivesAPowerLossIsNeverCut(seed: UInt64) throws {
+    @Test(arguments: UInt64(0)..<40, [true, false])
+    func aFirstGapThatSurvivesAPowerLossIsNeverCut(seed: UInt64, isWrittenBack: Bool) throws {
         let disk = SimulatedFileSystem()
         let harness = try LogHarness(disk, "/t-0")
         try harness.copyBatches(at: [0, 1])
         try disk.volume(of: harness.directory).sync()
         try harness.copyBatches(at: [5], sync: false)
         // The kernel can write a file back at any time. That does not make the names in its directory durable.
-        for name in try harness.names(".log") { try disk.open(harness.path(name), .readWrite).sync() }
+        if isWrittenBack {
+            for name in try harness.names(".log") { try disk.open(harness.path(name), .readWrite).sync() }
+        }
 
         var generator = SeededGenerator(seed: seed)
         let crashedDisk = disk.crash(using: &generator)
         let withoutCheckpoint = try LogRecovery.recover(
             directory: harness.directory, fileSystem: crashedDisk, configuration: harness.configuration,
             wasCleanShutdown: false, recoveryPoint: nil, logStartOffset: nil, now: harness.now)
-        try #require(Log(withoutCheckpoint).logEndOffset == 6)
+        let recoveredEnd = Log(withoutCheckpoint).logEndOffset
+        if isWrittenBack { try #require(recoveredEnd == 6) }
 
         let withCheckpoint = try LogHarness(crashedDisk, harness.directory, afterCrashWith: 2)
-        #expect(withCheckpoint.log.logEndOffset == 6)
+        #expect(withCheckpoint.log.logEndOffset == recoveredEnd)
     }
 
     @Test func aTruncatedBatchMayReturnWithAnotherOffset() throws {
