@@ -493,6 +493,7 @@ final class MirrorReconciler {
         let since = retryingSince ?? round.began
         guard dryRun == nil, loop.now - since < Self.retryTimeout else { return finish(round, problem: problem) }
         retryingSince = since
+        // Whoever has requested this round still waits for a result, so the request passes to the next one.
         if round.isRequested { isRoundRequested = true }
         scheduleRound(after: Self.retryInterval)
     }
