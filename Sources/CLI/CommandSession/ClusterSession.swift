@@ -213,7 +213,7 @@ package final class ClusterSession {
                 '\(hint("martlet topic create NAME"))' creates one.
                 """
         case .broker(.topicAlreadyExists):
-            return "Add --if-not-exists to accept an existing topic."
+            return "'martlet topic create' accepts an existing topic with --if-not-exists."
         case .broker(.messageTooLarge):
             return """
                 The record is larger than the topic's max.message.bytes; raise it with \
