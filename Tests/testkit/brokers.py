@@ -11,7 +11,6 @@ import uuid
 from pathlib import Path
 
 from testkit.paths import BINARY
-from testkit.programs import Program
 from testkit.reserved_ports import reserve_port, reserve_ports
 
 REFERENCE = os.environ.get("REFERENCE") == "1"
@@ -196,16 +195,6 @@ class Kafka(Broker):
 
     def ready_port(self, line):
         return self.port if "Kafka Server started" in line else None
-
-    def fence(self):
-        """Runs only the controller of a killed node, until it has fenced the broker, as a separate controller would."""
-        listener = f"CONTROLLER://127.0.0.1:{self.controller_port}"
-        command = self.command()
-        for setting in "process.roles=controller", f"listeners={listener}", f"advertised.listeners={listener}":
-            command += ["--override", setting]
-        with Program(*command) as controller:
-            controller.wait_for("Fencing broker 1 ", seconds=self.ready_within)
-            controller.stop()
 
     def write_configuration(self):
         listener, controller = f"PLAINTEXT://{self.address}", f"127.0.0.1:{self.controller_port}"

@@ -31,11 +31,11 @@ class Confluent:
         self.commit = functools.partial(producer.commit_transaction, transactions.PATIENCE_SECONDS)
         self.abort = functools.partial(producer.abort_transaction, transactions.PATIENCE_SECONDS)
 
-    def send(self, topic, value):
+    def send(self, topic, value, key=None):
         errors = []
         # Left to itself, the producer asks for a new topic only after a second.
         self.producer.list_topics(topic)
-        self.producer.produce(topic, value, on_delivery=lambda error, _: errors.append(error))
+        self.producer.produce(topic, value, key, on_delivery=lambda error, _: errors.append(error))
         self.producer.flush()
         if errors[0]:
             raise confluent_kafka.KafkaException(errors[0])
@@ -180,9 +180,9 @@ class Java:
     consume = functools.partialmethod(call, "consume")
 
 
-def begin_with(producer, topic, *values):
-    """Leaves the transaction open; the producer."""
+def begin_with(producer, topic, *values, **options):
+    """Leaves the transaction open; the producer. The options are those of its `send`."""
     producer.begin()
     for value in values:
-        producer.send(topic, value)
+        producer.send(topic, value, **options)
     return producer

@@ -124,6 +124,18 @@ def read_settled(broker, topic):
     return read(broker, topic)[0]
 
 
+def commit_open_transactions(broker, topic):
+    """Writes the markers that would commit the open transactions of the only partition, without their coordinator."""
+    topics = [{"name": topic, "partitionIndexes": [0]}]
+    (partition,) = call(broker, "DescribeProducers", 0, topics=topics)["topics"][0]["partitions"]
+    for producer in partition["activeProducers"]:
+        if producer["currentTxnStartOffset"] < 0:
+            continue
+        marker = {name: producer[name] for name in ("producerId", "producerEpoch", "coordinatorEpoch")}
+        response = call(broker, "WriteTxnMarkers", 1, markers=[marker | {"transactionResult": True, "topics": topics}])
+        assert response["markers"][0]["topics"][0]["partitions"][0]["errorCode"] == 0
+
+
 def described(broker, transactional_id):
     return call(broker, "DescribeTransactions", 0, transactionalIds=[transactional_id])["transactionStates"][0]
 

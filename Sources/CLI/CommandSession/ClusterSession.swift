@@ -229,6 +229,8 @@ package final class ClusterSession {
             return "'\(hint("martlet txn list --all"))' shows the existing ids. For a topic, use --topic."
         case .broker(.unstableOffsetCommit):
             return "An open transaction has offsets of this group; '\(hint("martlet txn list"))' shows whose it is."
+        case .broker(.concurrentTransactions):
+            return "Try again later. '\(hint("martlet txn find-hanging"))' shows whether a transaction hangs."
         case .broker(.producerFenced), .broker(.invalidProducerEpoch), .broker(.invalidTxnState):
             return """
                 The transaction took longer than its timeout (--transaction-timeout), another producer uses the same \

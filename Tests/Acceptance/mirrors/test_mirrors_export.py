@@ -335,14 +335,10 @@ def test_a_transaction_that_stays_open_at_the_target_is_named(export, kafka, blo
     write(export.source, "t", "first")
     export.finish()
     topic = getattr(export, blocked)
-    foreign = Producer({"bootstrap.servers": kafka.address, "transactional.id": f"foreign-{export.name}"})
-    foreign.init_transactions(60)
-    foreign.begin_transaction()
-    foreign.produce(topic, key="foreign", value="open")
-    assert foreign.flush(60) == 0
+    foreign = begin_with(Confluent(kafka, f"foreign-{export.name}", timeout=600_000), topic, "open", key="foreign")
     with export.start("--until-end") as running:
-        running.wait_for(f"{topic}-0 cannot be read to its end at the target")
-        foreign.abort_transaction(60)
+        running.wait_for(f"{topic}-0 has an open transaction")
+        foreign.abort()
         assert running.process.wait(120) == 0, running.lines
     assert export.values() == ["first"]
 
@@ -352,31 +348,31 @@ def test_nothing_is_lost_or_doubled_over_kills(export, kafka):
     for start in range(0, len(values), 20):
         write(source, "t", *values[start : start + 20])
 
-    def wait_for_growth():
+    def copy_end():
+        return transactions.ends([kafka], export.copy)[0]
+
+    def wait_for_growth(running):
         """Returns when records have arrived, and so mostly before their commit."""
-        before = []
-        wait_until(
-            lambda: (
-                before.append(transactions.ends([kafka], export.copy)[0])
-                or before[-1] > max(before[0], 0) + 1
-                or before[-1] >= len(values)
-            ),
-            seconds=120,
-        )
+        goal = min(max(copy_end(), 0) + 2, len(values))
+        wait_until(lambda: copy_end() >= goal or is_blocked(running), seconds=120)
+
+    def is_blocked(running):
+        return any("has an open transaction" in line for line in running.lines)
 
     for _ in range(4):
-        with export.start("--throttle", "100K"):
-            wait_for_growth()
+        with export.start("--throttle", "100K") as running:
+            wait_for_growth(running)
     with export.start("--throttle", "100K") as running:
-        wait_for_growth()
-        source.restart_after_kill()
-        wait_for_growth()
-        kafka.kill()
-        # Without this, Kafka 4.3.1 was seen to leave a committed transaction open.
-        kafka.fence()
-        kafka.start()
-        wait_for_growth()
+        for victim in (source, kafka):
+            wait_for_growth(running)
+            assert not is_blocked(running), running.lines
+            victim.restart_after_kill()
+        wait_for_growth(running)
         assert running.process.poll() is None, running.lines
+    # After a kill, Kafka 4.3.1 was seen to leave a committed transaction open.
+    if is_blocked(running):
+        for topic in (export.copy, export.journal):
+            transactions.commit_open_transactions(kafka, topic)
     mirrors.commit(source, export.name, "t", 3999)
     export.finish()
     transactions.check_exactly_once([export.values()], [values])

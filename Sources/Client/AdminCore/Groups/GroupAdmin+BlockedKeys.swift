@@ -129,25 +129,18 @@ extension GroupAdmin {
 }
 
 extension Client {
-    /// Reads a few records, also those of open and aborted transactions. It fails if that takes longer than a call may.
+    /// Reads a few records, also those of open and aborted transactions. It fails as a `RangeReader` does.
     package func readRecords(
         at offsets: Range<Int64>, of partition: TopicPartition, visit: @escaping (ConsumedRecord) -> Void,
         completion: @escaping AdminCompletion<Void>
     ) {
-        // Its own completion keeps the reader alive.
-        var reader: RangeReader?
-        let timer = loop.schedule(after: configuration.callTimeout) { reader?.stop() }
-        reader = RangeReader(
-            [partition: .unverified(offsets)], client: self, isolationLevel: .readUncommitted, fetchBytes: 64 << 10
-        ) { record, _ in
+        func visitAndGoOn(_ record: ConsumedRecord, _: TopicPartition) -> Bool {
             visit(record)
             return true
-        } completion: { [self] result in
-            loop.cancel(timer)
-            let isComplete = reader?.rest.isEmpty ?? false
-            reader = nil
-            completion(result.flatMap { _ in isComplete ? .success(()) : .failure(.stalled(partition)) })
         }
+        RangeReader.read(
+            [partition: .unverified(offsets)], client: self, isolationLevel: .readUncommitted, fetchBytes: 64 << 10,
+            visit: visitAndGoOn, completion: completion)
     }
 }
 

@@ -42,13 +42,10 @@ extension TopicAdmin {
             ranges[move.partition] = .unverified(logStart..<move.to)
         }
         var found: TopicPartition?
-        var reader: RangeReader?
-        reader = RangeReader(ranges, client: client, isolationLevel: .readUncommitted) { record, partition in
+        RangeReader.read(ranges, client: client, isolationLevel: .readUncommitted) { record, partition in
             if record.timestamp < 0 { found = partition }
             return found == nil
         } completion: { result in
-            // Until now this closure has kept the reader alive.
-            _ = reader.take()
             completion(result.map { found })
         }
     }

@@ -27,6 +27,8 @@ public struct LogRange {
 ///
 /// It fails with UNKNOWN_TOPIC_ID if a topic is replaced by another of its name, in which the offsets would mean other records.
 /// It fails with `logTruncated` if a log has lost records before the position.
+/// It checks its progress once in each `callTimeout` of the client. Without any, it fails with CONCURRENT_TRANSACTIONS
+/// if an open transaction is in the way, and otherwise with `timedOut`.
 public final class RangeReader: ConsumerDelegate {
     /// What has not been read yet, without empty ranges. Not up to date while `visit` runs.
     public private(set) var rest: OffsetRanges
@@ -40,14 +42,19 @@ public final class RangeReader: ConsumerDelegate {
     /// Partitions whose position was not in the log.
     private var resetting: Set<TopicPartition> = []
     private var histories: [TopicPartition: ReadHistory] = [:]
+    /// For each partition, the offset at which readers of this isolation level had to wait in the last response.
+    private var readableEnds: [TopicPartition: Int64] = [:]
+    private var stallTimer: ClientTimer?
 
     /// - Parameters:
     ///   - fetchBytes: of one partition in a response, which has at most twice as many, or 1 MiB.
+    ///   - waitsForRecords: turns the timeout off, for ranges that reach beyond the ends of their logs.
     ///   - visit: returns false to end the reading before this record.
     public init(
         _ ranges: [TopicPartition: LogRange], client: Client,
         isolationLevel: IsolationLevel = .readCommitted,
         fetchBytes: Int32 = 1 << 20,
+        waitsForRecords: Bool = false,
         visit: @escaping (ConsumedRecord, TopicPartition) -> Bool,
         completion: @escaping (Result<Void, ClientError>) -> Void
     ) {
@@ -64,6 +71,22 @@ public final class RangeReader: ConsumerDelegate {
         for (partition, range) in ranges where !range.offsets.isEmpty { consumer.assign(partition, at: range.start) }
         histories = consumer.positions.mapValues(\.history)
         if rest.isEmpty { client.loop.atEndOfTick { [weak self] in self?.stop() } }
+        if !waitsForRecords { expectProgress() }
+    }
+
+    /// Reads with a reader that is retained until it ends. The parameters are those of `init`.
+    package static func read(
+        _ ranges: [TopicPartition: LogRange], client: Client, isolationLevel: IsolationLevel = .readCommitted,
+        fetchBytes: Int32 = 1 << 20, visit: @escaping (ConsumedRecord, TopicPartition) -> Bool,
+        completion: @escaping (Result<Void, ClientError>) -> Void
+    ) {
+        var reader: RangeReader?
+        reader = RangeReader(
+            ranges, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes, visit: visit
+        ) { result in
+            _ = reader.take()
+            completion(result)
+        }
     }
 
     /// The starts of `rest`, at which another reader continues.
@@ -89,6 +112,7 @@ public final class RangeReader: ConsumerDelegate {
     }
 
     public func consumer(_ consumer: Consumer, reached position: Int64, end: Int64, of partition: TopicPartition) {
+        readableEnds[partition] = end
         finishReset(of: partition)
         advance(partition, to: position)
     }
@@ -121,14 +145,34 @@ public final class RangeReader: ConsumerDelegate {
         if rest.isEmpty { stop() }
     }
 
+    private func expectProgress() {
+        let client = consumer.client
+        stallTimer = client.loop.schedule(after: client.configuration.callTimeout) { [weak self, earlier = rest] in
+            guard let self else { return }
+            stallTimer = nil
+            guard rest == earlier, let (partition, range) = rest.min(by: { $0.key < $1.key }) else {
+                return expectProgress()
+            }
+            finish(.failure(stallError(of: partition, at: range.lowerBound)))
+        }
+    }
+
+    private func stallError(of partition: TopicPartition, at position: Int64) -> ClientError {
+        guard consumer.configuration.isolationLevel == .readCommitted, let end = readableEnds[partition],
+            end <= position
+        else { return .stalled(partition) }
+        return ClientError(.broker(.concurrentTransactions), "\(partition) has an open transaction at offset \(end)")
+    }
+
     private func finish(_ result: Result<Void, ClientError>) {
+        if let timer = stallTimer.take() { consumer.client.loop.cancel(timer) }
         consumer.close()
         completion.take()?(result)
     }
 }
 
 extension ClientError {
-    /// For a reader that was stopped because it made no progress.
+    /// For a reader that has made no progress.
     package static func stalled(_ partition: TopicPartition) -> ClientError {
         ClientError(
             .timedOut, "\(partition) cannot be read now: it has no leader, a quota is used up, or its bucket is away")

@@ -18,7 +18,7 @@ extension ExportRound {
             }
         }
         var foreign: ExportTrouble?
-        reader = RangeReader(tails.mapValues(LogRange.unverified), client: export.target) { record, partition in
+        RangeReader.read(tails.mapValues(LogRange.unverified), client: export.target) { record, partition in
             foreign = .refusal(
                 "\(partition) at the target has records that this mirror has not written, from offset \(record.offset) on",
                 advice: """

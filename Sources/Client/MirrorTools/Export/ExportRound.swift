@@ -8,14 +8,6 @@ import MartletMirroring
 import MartletRuntime
 import MartletServerAdmin
 
-/// Reads committed records of the target. It waits for as long as a transaction is open before the end of a range.
-protocol TargetReader: AnyObject {
-    /// What has not been read yet.
-    var rest: OffsetRanges { get }
-}
-
-extension RangeReader: TargetReader {}
-
 /// One round of an export: it surveys both clusters, creates and aligns the mirrored topics, hands new partitions to the exporter, and commits
 /// the offsets of groups. No topic of the target is changed before it is known to have only this mirror's records.
 final class ExportRound {
@@ -43,8 +35,6 @@ final class ExportRound {
     var pairs: [Pair] = []
     /// Whether every selected partition is being mirrored.
     var isComplete = true
-    /// Reads the journal, or the ends of the mirrored topics.
-    var reader: (any TargetReader)?
     private var completion: ((Result<Bool, ExportTrouble>) -> Void)?
 
     init(_ export: MirrorExport, _ exporter: RecordExporter, stored: [TopicPartition: OffsetTable]?) {
@@ -93,7 +83,6 @@ final class ExportRound {
     }
 
     func finish(_ result: Result<Bool, ExportTrouble>) {
-        reader = nil
         completion.take()?(result)
     }
 
@@ -117,8 +106,8 @@ final class ExportRound {
         create([journal]) { [self] in
             exporter.producer.initTransactions(
                 completion: step(ExportRound.doubting) { [self] in
-                    reader = JournalReading(
-                        journal.name, client: export.target,
+                    ExportJournal.readTables(
+                        from: journal.name, client: export.target,
                         completion: step(ExportRound.doubting) { [self] tables in
                             stored = tables
                             completion()

@@ -22,8 +22,6 @@ package final class MirrorExport {
     private static let retryInterval = Interval.milliseconds(300)
     /// Kafka retries the write of a start offset for about 30 seconds, even if the client has given up on it.
     private static let lateWriteWindow = Interval.seconds(45)
-    /// A reader of the target is reported when it has made no progress for this long.
-    private static let stallTimeout = Interval.seconds(5)
     /// This many notes are remembered, so that each is shown once.
     private static let maximumNotes = 10_000
 
@@ -46,8 +44,6 @@ package final class MirrorExport {
     private var bytes: (transferred: Int64, shown: Int64) = (0, 0)
     /// Until then an unanswered request may still overwrite a newer start offset.
     private var lateWriteDeadline = MonotonicTime.distantPast
-    /// What the round's reader of the target had left at the last report, and since when.
-    private var unread: (ranges: OffsetRanges, since: MonotonicTime) = ([:], .distantPast)
     private var hasBegun = false
     private var isEnding = false
 
@@ -189,9 +185,7 @@ package final class MirrorExport {
     private func showProgress() {
         guard !isEnding else { return }
         let exports = exporter?.exports ?? [:]
-        let ranges = round?.reader?.rest ?? [:]
-        if ranges != unread.ranges { unread = (ranges, eventLoop.now) }
-        let reason = obstacleAtTarget ?? problem ?? obstacleAtSource
+        let reason = problem ?? obstacleAtSource
         session.report(.waiting(reason.map { [$0] } ?? []))
         let lag = exports.values.map { max($0.read.end, $0.goal, $0.table.position) - $0.table.position }.reduce(0, &+)
         session.report(
@@ -207,13 +201,6 @@ package final class MirrorExport {
         let blocked = exports.filter { $1.table.position >= $1.read.end && $1.table.position < $1.goal }
         guard !blocked.isEmpty else { return nil }
         return "a transaction is open at the source in \(named(blocked.keys.sorted().map(\.description)))"
-    }
-
-    private var obstacleAtTarget: String? {
-        guard !unread.ranges.isEmpty, eventLoop.now - unread.since >= MirrorExport.stallTimeout else { return nil }
-        let partitions = named(unread.ranges.keys.sorted().map(\.description))
-        let command = session.hint("martlet txn find-hanging")
-        return "\(partitions) cannot be read to its end at the target; '\(command)' shows whether a transaction hangs"
     }
 
     private func end(completion: @escaping () -> Void) {

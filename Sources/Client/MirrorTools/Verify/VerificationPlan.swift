@@ -49,7 +49,6 @@ package final class VerificationPlan {
     private let request: Request
     private let completion: (VerificationReport) -> Void
     private let session: MirrorSession
-    private var reading: JournalReading?
 
     package init(_ request: Request, _ session: MirrorSession, completion: @escaping (VerificationReport) -> Void) {
         self.request = request
@@ -92,8 +91,8 @@ package final class VerificationPlan {
                         "there is no mirror named \(request.name): this cluster has no topic \(journal)",
                         advice: "Without --name, 'martlet mirror run' names a mirror after the source's host.")
                 }
-                reading = JournalReading(
-                    journal, client: session.client,
+                ExportJournal.readTables(
+                    from: journal, client: session.client,
                     completion: session.orFail { [self] tables in
                         let partitions = tables.sorted { $0.key < $1.key }.map { name, table in
                             let source = TopicPartition(topic: table.sourceName, partition: name.partition)

@@ -64,28 +64,10 @@ package struct PageReader {
         _ ranges: OffsetRanges, completion: @escaping AdminCompletion<Void>,
         visit: @escaping (ConsumedRecord, TopicPartition) -> Bool
     ) {
-        var timer: ClientTimer?
-        let fetchBytes = RangeReader.fetchBytes(for: ranges)
         let logRanges = selection?.logRanges(ranges) ?? ranges.mapValues(LogRange.unverified)
-        let reader = RangeReader(
-            logRanges, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes, visit: visit
-        ) { result in
-            guard let timer else { return }
-            client.loop.cancel(timer)
-            completion(result)
-        }
-        // The timer retains the reader.
-        func expectProgress(from earlier: OffsetRanges) {
-            timer = client.loop.schedule(after: client.configuration.callTimeout) {
-                guard reader.rest == earlier, let partition = earlier.keys.min() else {
-                    return expectProgress(from: reader.rest)
-                }
-                timer = nil
-                reader.stop()
-                completion(.failure(.stalled(partition)))
-            }
-        }
-        expectProgress(from: ranges)
+        RangeReader.read(
+            logRanges, client: client, isolationLevel: isolationLevel, fetchBytes: RangeReader.fetchBytes(for: ranges),
+            visit: visit, completion: completion)
     }
 }
 

@@ -59,7 +59,7 @@ package final class RecordSearch {
         } completion: { [self] result in
             completion(finish(ranges, result))
         }
-        stopAfterProgress(in: ranges, orAt: client.loop.now + client.configuration.callTimeout)
+        stopAfterProgress(in: ranges)
     }
 
     @inline(__always)
@@ -80,10 +80,10 @@ package final class RecordSearch {
         return true
     }
 
-    private func stopAfterProgress(in ranges: OffsetRanges, orAt end: MonotonicTime) {
+    private func stopAfterProgress(in ranges: OffsetRanges) {
         timer = client.loop.schedule(after: Self.stepDuration) { [self] in
-            if reader?.rest == ranges, client.loop.now < end {
-                stopAfterProgress(in: ranges, orAt: end)
+            if reader?.rest == ranges {
+                stopAfterProgress(in: ranges)
             } else {
                 reader?.stop()
             }
@@ -97,9 +97,6 @@ package final class RecordSearch {
         if let failure = filter.failure { return .failure(failure) }
         guard client.metadata.topics[coverage.rest.topic]?.id == coverage.rest.topicID else {
             return .failure(.topicDeleted(coverage.rest.topic))
-        }
-        if reader.rest == ranges, let partition = ranges.keys.min() {
-            return .failure(.stalled(partition))
         }
         for (partition, range) in ranges where reader.rest[partition] != range {
             coverage.scanned[partition] = range.lowerBound..<(reader.rest[partition]?.lowerBound ?? range.upperBound)

@@ -62,6 +62,17 @@ struct SilentBrokerTests {
         cluster.loop.run(limit: .seconds(5))
     }
 
+    @Test(arguments: [false, true]) func aRangeReaderTimesOutUnlessItWaitsForRecords(waitsForRecords: Bool) {
+        cluster[2].pause()
+        var failure: ClientError?
+        let reader = RangeReader(
+            [first: .unverified(0..<1)], client: client, waitsForRecords: waitsForRecords, visit: { _, _ in true },
+            completion: { if case .failure(let error) = $0 { failure = error } })
+        cluster.loop.run(limit: client.configuration.callTimeout + .seconds(1))
+        #expect(failure?.code == (waitsForRecords ? nil : .timedOut))
+        #expect(reader.rest == [first: 0..<1])
+    }
+
     @Test func anIdempotentProducerGoesOnWithThePartitionThatMoved() {
         let producer = startProducer()
         cluster[2].pause()

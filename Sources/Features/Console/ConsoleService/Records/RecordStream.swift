@@ -199,7 +199,8 @@ final class RecordStream {
     private func startReader() {
         reader = RangeReader(
             position.logRanges(position.ranges), client: call.client,
-            isolationLevel: query.isolationLevel, fetchBytes: 128 << 10, visit: visit, completion: readerEnded)
+            isolationLevel: query.isolationLevel, fetchBytes: 128 << 10, waitsForRecords: true, visit: visit,
+            completion: readerEnded)
     }
 
     /// Returns the page as an event `records`, after an event `gap` if there is one.
