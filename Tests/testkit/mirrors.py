@@ -1,13 +1,18 @@
 """What the tests of mirrors share: their commands, and logs compared batch by batch."""
 
+import contextlib
 import json
 
-from testkit import cli, raw, record_batches, transactions, wire
+from confluent_kafka import Producer
+
+from testkit import cli, clients, clusters, raw, record_batches, transactions, wire
 from testkit.record_batches import build_batch
 from testkit.transactions import call
 from testkit.waiting import wait_for_value, wait_until
 
 SETTINGS = transactions.SETTINGS | {"auto.create.topics.enable": "false"}
+QUICK_COMPACTION = SETTINGS | {"log.cleaner.backoff.ms": 20, "log.initial.task.delay.ms": 100}
+COMPACTED = {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"}
 READ_ONLY = 19
 
 
@@ -120,3 +125,44 @@ def commit(broker, group, topic, offset, epoch=-1, metadata=""):
         return response["topics"][0]["partitions"][0]["errorCode"] == 0
 
     wait_until(is_stored, seconds=120)
+
+
+def write_customer(source, value, key="customer"):
+    producer = Producer({"bootstrap.servers": source.address})
+    producer.produce("t", value, key)
+    assert producer.flush(60) == 0
+
+
+def keys(broker):
+    return cli.call(broker, "consume", "t", "--from", "beginning", "--until-end", "--format", "{key}").split()
+
+
+def delete_customer_and_its_tombstone(source):
+    write_customer(source, None)
+    wait_until(lambda: write(source, "t", "rolls") and "customer" not in keys(source), seconds=120)
+
+
+def elect(cluster, leader):
+    """Makes one of two brokers the leader of `t`."""
+    cluster.call("cluster", "move", "t:0", "--to", f"{leader},{3 - leader}")
+    wait_until(lambda: transactions.ends([cluster.brokers[leader - 1]], "t")[0] >= 0, seconds=120)
+
+
+@contextlib.contextmanager
+def unevenly_compacted(directory):
+    """Two brokers with a topic `t`. Broker 1 has a deleted value at offset 1, of which broker 2 has not even the
+    tombstone.
+
+    The first two records have 60 KB and 900 KB, so that a throttled mirror stops behind each of them.
+    """
+    directory.mkdir()
+    cluster = clusters.Cluster(directory, QUICK_COMPACTION | {"default.replication.factor": 2}, size=2)
+    cluster.brokers[0].settings["log.cleaner.enable"] = "false"
+    with cluster:
+        clients.create_topic(cluster, "t", replicas=2, **COMPACTED, **{"delete.retention.ms": "0"})
+        elect(cluster, 2)
+        write_customer(cluster, bytes(60_000), key="kept")
+        write_customer(cluster, bytes(900_000))
+        delete_customer_and_its_tombstone(cluster.brokers[1])
+        cluster.call("config", "set", "--topic", "t", "delete.retention.ms=86400000")
+        yield cluster

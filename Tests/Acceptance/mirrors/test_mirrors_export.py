@@ -235,6 +235,22 @@ def test_a_gap_ends_the_command_only_if_it_may_hide_a_tombstone(export, retentio
             assert "may have removed a tombstone at offset 1 " in export.refusal()
 
 
+@pytest.mark.parametrize("first_leader", [1, 2])
+def test_a_first_copy_ends_at_a_gap_if_it_has_read_two_replicas(export, tmp_path, first_leader):
+    def copy_one_record(leader):
+        mirrors.elect(source, leader)
+        before = max(transactions.ends([export.kafka], export.copy)[0], 0)
+        with export.start("--throttle", "1K"):
+            wait_until(lambda: transactions.ends([export.kafka], export.copy, stable=True)[0] > before, seconds=120)
+
+    with mirrors.unevenly_compacted(tmp_path / "cluster") as source:
+        export.command[export.command.index("--from") + 1] = source.address
+        copy_one_record(first_leader)
+        copy_one_record(1)
+        mirrors.elect(source, 2)
+        assert "may have removed a tombstone at offset 2 " in export.refusal()
+
+
 def test_markers_and_aborted_records_are_no_gap_after_the_retention(export):
     clients.create_topic(export.source, "t.keys", **{"cleanup.policy": "compact", "delete.retention.ms": "0"})
     write(export.source, "t.keys", "first")

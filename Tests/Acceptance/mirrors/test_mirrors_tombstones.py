@@ -1,16 +1,14 @@
 """A mirror halts where compaction at its source may have removed a tombstone, and at no other gap."""
 
 import pytest
-from confluent_kafka import Producer
 
 from testkit import clients, mirrors, transactions
 from testkit.cli import call, run
-from testkit.mirrors import write
+from testkit.mirrors import COMPACTED, delete_customer_and_its_tombstone, keys, write, write_customer
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
-SETTINGS = mirrors.SETTINGS | {"log.cleaner.backoff.ms": 20, "log.initial.task.delay.ms": 100}
-COMPACTED = {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"}
+SETTINGS = mirrors.QUICK_COMPACTION
 
 
 @pytest.fixture
@@ -21,21 +19,6 @@ def source(make_broker):
 @pytest.fixture
 def target(make_broker):
     return make_broker("target", settings=SETTINGS).start()
-
-
-def write_customer(source, value):
-    producer = Producer({"bootstrap.servers": source.address})
-    producer.produce("t", value, b"customer")
-    assert producer.flush(60) == 0
-
-
-def keys(broker):
-    return call(broker, "consume", "t", "--from", "beginning", "--until-end", "--format", "{key}").split()
-
-
-def delete_customer_and_its_tombstone(source):
-    write_customer(source, None)
-    wait_until(lambda: write(source, "t", "rolls") and "customer" not in keys(source), seconds=120)
 
 
 def final_state(source, target):
@@ -73,6 +56,29 @@ def test_so_does_one_that_a_slow_mirror_reaches_too_late(source, target):
     mirrors.wait_for_end([source], target)
     delete_customer_and_its_tombstone(source)
     assert final_state(source, target) == "halted" or run(target, "mirror", "verify", "m").returncode == 0
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("leaders, state", [((2, 2, 2), "copying"), ((1, 1, 2), "halted"), ((2, 1, 2), "halted")])
+def test_a_first_copy_passes_gaps_only_if_it_has_read_one_replica(target, tmp_path, leaders, state):
+    """The leaders serve the first record, the next one, and the rest. The target restarts in between."""
+
+    def restart_with(leader, throttle):
+        call(target, "mirror", "pause", "m")
+        mirrors.elect(source, leader)
+        call(target, "mirror", "alter", "m", "--throttle", throttle)
+        target.restart_after_kill()
+        call(target, "mirror", "resume", "m")
+
+    with mirrors.unevenly_compacted(tmp_path / "cluster") as source:
+        mirrors.elect(source, leaders[0])
+        mirrors.create(source, target, "t", "--throttle", "1K")
+        mirrors.wait_for(target, lambda row: row["verifiedOffset"] == 1)
+        # After a restart the mirror fetches its last record again, which counts against the throttle.
+        restart_with(leaders[1], "10K")
+        mirrors.wait_for(target, lambda row: (row["verifiedOffset"] or 0) >= 2)
+        restart_with(leaders[2], "1G")
+        assert final_state(source.brokers[leaders[2] - 1], target) == state
 
 
 def test_gaps_within_the_retention_are_mirrored_also_after_a_crash(source, target):

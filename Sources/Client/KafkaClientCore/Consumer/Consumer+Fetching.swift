@@ -7,6 +7,7 @@ import MartletRecords
 extension Consumer {
     private struct RequestedPartition {
         let wanted: WantedRecords
+        let broker: Int32
         let generation: Int
         /// The batch that was read last, if the fetch begins within it to see whether the log still has it.
         let expectedBatch: RecordBatchHeader?
@@ -25,7 +26,7 @@ extension Consumer {
                 continue
             }
             guard !busyBrokers.contains(leader.nodeId) else { continue }
-            byLeader[leader.nodeId, default: []].append(request(for: partition, at: position))
+            byLeader[leader.nodeId, default: []].append(request(for: partition, at: position, from: leader.nodeId))
         }
         for (node, requested) in byLeader {
             for entry in requested { positions[entry.partition]?.phase = .fetching }
@@ -33,7 +34,9 @@ extension Consumer {
         }
     }
 
-    private func request(for partition: TopicPartition, at position: PartitionPosition) -> RequestedPartition {
+    private func request(for partition: TopicPartition, at position: PartitionPosition, from broker: Int32)
+        -> RequestedPartition
+    {
         let isValidated = position.validatedAtDisconnects == client.disconnectCount
         let expectedBatch = isValidated ? nil : position.history.batch(before: position.offset)
         var wanted = WantedRecords(
@@ -41,7 +44,8 @@ extension Consumer {
             offset: expectedBatch == nil ? position.offset : position.offset - 1,
             leaderEpoch: client.metadata.partition(partition)?.leaderEpoch ?? -1)
         wanted.lastFetchedEpoch = position.lastFetchedEpoch
-        return RequestedPartition(wanted: wanted, generation: position.generation, expectedBatch: expectedBatch)
+        return RequestedPartition(
+            wanted: wanted, broker: broker, generation: position.generation, expectedBatch: expectedBatch)
     }
 
     private func isReady(_ partition: TopicPartition, _ now: MonotonicTime) -> Bool {
@@ -153,6 +157,7 @@ extension Consumer {
             positions[partition]?.generation = generation
             return
         }
+        delegate?.consumer(self, willRead: partition, from: entry.broker)
         deliver(partition, partitionResponse)
     }
 

@@ -6,6 +6,9 @@ import MartletRecords
 
 /// Receives the records that a consumer fetched.
 public protocol ConsumerDelegate: AnyObject {
+    /// Called before a broker's response for a partition is handed over, even if it has no records.
+    func consumer(_ consumer: Consumer, willRead partition: TopicPartition, from broker: Int32)
+
     /// Called for each record, in order. It may pause, unassign and close.
     func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition)
 
@@ -24,6 +27,7 @@ public protocol ConsumerDelegate: AnyObject {
 }
 
 extension ConsumerDelegate {
+    public func consumer(_ consumer: Consumer, willRead partition: TopicPartition, from broker: Int32) {}
     public func consumer(_ consumer: Consumer, lost position: LostPosition) {}
     public func consumer(_ consumer: Consumer, added partition: TopicPartition) {}
 }

@@ -86,7 +86,7 @@ final class RecordExporter: ConsumerDelegate {
     /// Renews a partition's tombstone guarantee. An idle partition stores it too, or its idle time would count as an outage.
     func sourceResponded(end: Int64, of partition: TopicPartition, retentionMs: Int64, sentAt: WallTime) {
         let now = export.eventLoop.wallTime
-        exports[partition]?.gaps.sourceResponded(end: end, retentionMs: retentionMs, sentAt: sentAt, now: now)
+        exports[partition]?.gaps.sourceResponded(end: end, retentionMs: retentionMs, sentAt: sentAt)
         guard let exported = exports[partition] else { return }
         let guarantee = exported.gaps.guaranteeToStore(at: exported.read.position, now: now)
         guard guarantee != exported.table.tombstoneGuarantee else { return }
@@ -134,6 +134,10 @@ final class RecordExporter: ConsumerDelegate {
     }
 
     // MARK: Reading
+
+    func consumer(_ consumer: Consumer, willRead partition: TopicPartition, from broker: Int32) {
+        exports[partition]?.gaps.willRead(from: broker, now: export.eventLoop.wallTime)
+    }
 
     func consumer(_ consumer: Consumer, received record: ConsumedRecord, from partition: TopicPartition) {
         exports[partition]?.gaps.received(offset: record.offset, now: export.eventLoop.wallTime)

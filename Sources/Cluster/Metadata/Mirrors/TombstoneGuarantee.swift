@@ -1,15 +1,26 @@
 import MartletBytes
 
-/// Says that the source keeps each tombstone that a mirrored partition needs from an offset on, for some time.
+/// Says that the source keeps each tombstone that a mirrored partition needs, for some time.
 public struct TombstoneGuarantee: Sendable, Equatable {
-    public let offset: Int64
+    /// The tombstones that a guarantee covers.
+    public enum Scope: Sendable, Equatable {
+        /// Those from this offset on, whichever replica of the source is read.
+        case everyReplica(fromOffset: Int64)
+        /// All of them, as long as no other replica is read than that of this broker.
+        case oneReplica(broker: Int32)
+
+        /// Covers no tombstone at all.
+        public static let revoked = everyReplica(fromOffset: .max)
+    }
+
+    public let scope: Scope
     /// When that time begins, in milliseconds since 1970, by the clock of the mirrored partition's leader.
     public let timestamp: Int64
     /// How long the source kept tombstones then.
     public let retentionMs: Int64
 
-    public init(offset: Int64, timestamp: Int64, retentionMs: Int64) {
-        self.offset = offset
+    public init(scope: Scope, timestamp: Int64, retentionMs: Int64) {
+        self.scope = scope
         self.timestamp = timestamp
         self.retentionMs = retentionMs
     }
@@ -18,12 +29,20 @@ public struct TombstoneGuarantee: Sendable, Equatable {
     ///
     /// - Throws: if fewer than 24 bytes remain.
     public init(from cursor: inout ByteCursor) throws(DecodeError) {
-        try self.init(offset: cursor.int64(), timestamp: cursor.int64(), retentionMs: cursor.int64())
+        let offset = try cursor.int64()
+        let scope: Scope =
+            offset >= 0 ? .everyReplica(fromOffset: offset) : .oneReplica(broker: Int32(clamping: -1 - offset))
+        try self.init(scope: scope, timestamp: cursor.int64(), retentionMs: cursor.int64())
     }
 
     /// Writes the form that both the metadata and the journal of a mirror into Apache Kafka store.
+    ///
+    /// A broker is stored as a negative offset. So a version that knows only offsets still takes it to cover all of them.
     public func encode(into writer: inout ByteWriter) {
-        writer.write(offset)
+        switch scope {
+        case .everyReplica(let offset): writer.write(offset)
+        case .oneReplica(let broker): writer.write(-1 - Int64(broker))
+        }
         writer.write(timestamp)
         writer.write(retentionMs)
     }

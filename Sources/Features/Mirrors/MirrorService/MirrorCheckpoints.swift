@@ -78,15 +78,16 @@ final class MirrorCheckpoints {
     ///
     /// A renewal does not hold up its partition, so mirroring goes on while the metadata cannot be written.
     func storeGuarantees(of partitions: [MirroredPartition]) {
-        let isAwaited = partitions.contains(where: \.tombstones.needsFirstGuarantee)
-        guard !isStoringGuarantees, isAwaited || loop.now >= nextRenewal else { return }
-        let updates = partitions.compactMap { partition -> MirroredPartitionUpdate? in
+        guard !isStoringGuarantees else { return }
+        let isRenewing = loop.now >= nextRenewal
+        let candidates = isRenewing ? partitions : partitions.filter(\.tombstones.isStoredProvisional)
+        let updates = candidates.compactMap { partition -> MirroredPartitionUpdate? in
             let due = partition.tombstones.guaranteeToStore(
                 highWatermark: partition.hosted.replica.highWatermark, now: loop.wallTime)
             return due.map { partition.makeUpdate(.guarantee($0)) }
         }
         guard !updates.isEmpty else { return }
-        nextRenewal = loop.now + Self.renewalInterval
+        if isRenewing { nextRenewal = loop.now + Self.renewalInterval }
         isStoringGuarantees = true
         controllerChannel.decide { controller, _ in
             controller.note(updates)

@@ -139,11 +139,14 @@ final class MirrorFetcher {
             plan.wakeTime = min(plan.wakeTime, retryAt)
             return
         }
-        switch partition.mirroring.need(at: position(of: partition)) {
+        let log = position(of: partition)
+        switch partition.mirroring.need(at: log) {
         case .bounds: plan.needingBounds.append(partition)
         case .lastBatch: readLastBatch(of: partition)
         case .records(let offset):
             guard let leader = client.metadata.leader(of: partition.source)?.nodeId else { return }
+            partition.tombstones.willRead(from: leader, hasRecords: !log.isEmpty)
+            guard !partition.tombstones.mustStoreGuarantee else { return }
             if partition.unverifiedBytes > MirrorVerifier.backlog {
                 plan.brokersAwaitingVerifier.insert(leader)
             } else if !busyBrokers.contains(leader) {

@@ -62,7 +62,7 @@ final class MirroredPartition {
     /// Whether records are still to be fetched.
     var isMirroring: Bool { !hasEnded && !topic.isPromoted && checkpoint.halt == nil }
 
-    var isReadyForRequest: Bool { isMirroring && !hasRequestInFlight && !isChanging && !tombstones.needsFirstGuarantee }
+    var isReadyForRequest: Bool { isMirroring && !hasRequestInFlight && !isChanging }
 
     /// Describes the local log for `mirroring`.
     ///

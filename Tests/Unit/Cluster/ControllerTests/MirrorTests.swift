@@ -335,7 +335,7 @@ struct MirrorTests {
         try cluster.align([compacted])
         #expect(cluster.image.mirrors.tombstoneRetentionMs(of: topic.id) == 5)
 
-        let guarantee = TombstoneGuarantee(offset: 1, timestamp: 2, retentionMs: 5)
+        let guarantee = TombstoneGuarantee(scope: .everyReplica(fromOffset: 1), timestamp: 2, retentionMs: 5)
         let update = MirroredPartitionUpdate(
             .guarantee(guarantee), topicID: topic.id, partition: 0, leaderEpoch: topic.partitions[0].leaderEpoch)
         try cluster.take(cluster.controller.note([update]).records)

@@ -87,7 +87,8 @@ import Testing
         .mirror(.tombstoneRetention(UUID(high: 5, low: 6), milliseconds: 7)),
         .mirror(
             .tombstoneGuarantee(
-                UUID(high: 5, low: 6), partition: 1, TombstoneGuarantee(offset: 2, timestamp: 3, retentionMs: 4))),
+                UUID(high: 5, low: 6), partition: 1,
+                TombstoneGuarantee(scope: .everyReplica(fromOffset: 2), timestamp: 3, retentionMs: 4))),
         .clientQuota(
             ClientQuotaRecord(
                 entity: ClientQuotaEntity([.init(kind: .clientId, name: nil), .init(kind: .user, name: "ü")]),

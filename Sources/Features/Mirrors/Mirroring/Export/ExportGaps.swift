@@ -19,12 +19,17 @@ public struct ExportGaps {
     }
 
     /// Notes the source's high watermark, and how long it keeps tombstones.
-    public mutating func sourceResponded(end: Int64, retentionMs: Int64, sentAt: WallTime, now: WallTime) {
+    public mutating func sourceResponded(end: Int64, retentionMs: Int64, sentAt: WallTime) {
         tombstones.retentionMs = retentionMs
-        // The first guarantee is committed with the first records, so reading need not wait for it.
-        if tombstones.needsFirstGuarantee { tombstones.stored = guaranteeToStore(at: position, now: now) }
         // The consumer of a busy partition has passed `end` by now.
         tombstones.sourceResponded(end: max(end, position), localEnd: position, hasRecords: hasRecords, sentAt: sentAt)
+    }
+
+    /// Notes the broker of the source that the next records come from.
+    public mutating func willRead(from broker: Int32, now: WallTime) {
+        tombstones.willRead(from: broker, hasRecords: hasRecords)
+        // This guarantee is committed together with those records, so reading need not wait for it.
+        if tombstones.mustStoreGuarantee { tombstones.stored = guaranteeToStore(at: position, now: now) }
     }
 
     /// Notes a record, whether it was committed or aborted.

@@ -83,17 +83,39 @@ extension OffsetTable {
     @Test(arguments: [Int64(899_999), 900_000]) func aResumedExportJudgesGapsByItsJournal(outageMs: Int64) throws {
         var table = emptyTable()
         table.appendSingles(0..<1)
-        table.tombstoneGuarantee = TombstoneGuarantee(offset: 1, timestamp: 0, retentionMs: 1_000_000)
+        table.tombstoneGuarantee = TombstoneGuarantee(
+            scope: .everyReplica(fromOffset: 1), timestamp: 0, retentionMs: 1_000_000)
         var journal = ExportJournal()
         for entry in table.takeEntries(of: place) { journal.apply(entry) }
         let read = try #require(journal.tables()[place])
         var gaps = ExportGaps(resuming: read)
         let now = WallTime(timestamp: outageMs)
-        gaps.sourceResponded(end: 6, retentionMs: 1_000_000, sentAt: now, now: now)
+        gaps.sourceResponded(end: 6, retentionMs: 1_000_000, sentAt: now)
         gaps.received(offset: 3, now: now)
         gaps.reached(offset: 9, now: now)
         let found = gaps.takeUnguaranteed()
         let expected: [Range<Int64>] = outageMs < 900_000 ? [] : [1..<3, 4..<6]
+        #expect(found == expected)
+    }
+
+    @Test(arguments: [Int32(0), 1]) func aResumedFirstCopyKnowsTheReplicaThatItHasRead(broker: Int32) throws {
+        let now = WallTime(timestamp: 0)
+        var table = emptyTable()
+        var firstRun = ExportGaps(resuming: table)
+        firstRun.sourceResponded(end: 6, retentionMs: 1_000_000, sentAt: now)
+        firstRun.willRead(from: 0, now: now)
+        firstRun.received(offset: 0, now: now)
+        table.appendSingles(0..<1)
+        table.tombstoneGuarantee = firstRun.guaranteeToStore(at: table.position, now: now)
+        var journal = ExportJournal()
+        for entry in table.takeEntries(of: place) { journal.apply(entry) }
+
+        var secondRun = ExportGaps(resuming: try #require(journal.tables()[place]))
+        secondRun.sourceResponded(end: 6, retentionMs: 1_000_000, sentAt: now)
+        secondRun.willRead(from: broker, now: now)
+        secondRun.received(offset: 3, now: now)
+        let found = secondRun.takeUnguaranteed()
+        let expected: [Range<Int64>] = broker == 0 ? [] : [1..<3]
         #expect(found == expected)
     }
 

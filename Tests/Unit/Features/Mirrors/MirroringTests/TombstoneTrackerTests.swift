@@ -7,10 +7,11 @@ private let minuteMs: Int64 = 60_000
 
 private func time(minute: Int64) -> WallTime { WallTime(timestamp: minute * minuteMs) }
 
-/// The tracker of a copy that has begun at minute 0.
+/// The tracker of a copy that has begun with broker 1 at minute 0.
 private func begunTracker(retentionMinutes: Int64 = 100) -> TombstoneTracker {
     var tracker = TombstoneTracker()
     tracker.retentionMs = retentionMinutes * minuteMs
+    tracker.willRead(from: 1, hasRecords: false)
     tracker.stored = tracker.guaranteeToStore(highWatermark: 0, now: time(minute: 0))
     return tracker
 }
@@ -18,10 +19,11 @@ private func begunTracker(retentionMinutes: Int64 = 100) -> TombstoneTracker {
 struct TombstoneTrackerTests {
     @Test func onlyACompactedTopicNeedsAGuarantee() {
         var tracker = TombstoneTracker()
+        tracker.willRead(from: 1, hasRecords: false)
         #expect(tracker.guaranteeToStore(highWatermark: 0, now: time(minute: 0)) == nil)
         #expect(tracker.firstGuaranteedOffset(now: .distantFuture) == 0)
         tracker.retentionMs = 5
-        #expect(tracker.needsFirstGuarantee)
+        #expect(tracker.mustStoreGuarantee)
     }
 
     @Test func aFirstCopyCountsFromItsFirstRecord() {
@@ -30,6 +32,59 @@ struct TombstoneTrackerTests {
         tracker.sourceResponded(end: 900, localEnd: 10, hasRecords: true, sentAt: time(minute: 580))
         #expect(tracker.firstGuaranteedOffset(now: time(minute: 589)) == 0)
         #expect(tracker.firstGuaranteedOffset(now: time(minute: 590)) == 900)
+    }
+
+    @Test func aFirstCopyIsNotCoveredOnceItHasReadAnotherReplica() {
+        var tracker = begunTracker()
+        let now = time(minute: 1)
+        tracker.sourceResponded(end: 900, localEnd: 0, hasRecords: false, sentAt: now)
+        tracker.willRead(from: 1, hasRecords: true)
+        #expect(tracker.firstGuaranteedOffset(now: now) == 0)
+        for broker: Int32 in [2, 1] {
+            tracker.willRead(from: broker, hasRecords: true)
+            #expect(tracker.firstGuaranteedOffset(now: now) == 900)
+        }
+    }
+
+    @Test func theStoredGuaranteeIsRevokedBeforeAnotherReplicaIsRead() {
+        let now = time(minute: 1)
+        var restarted = TombstoneTracker()
+        restarted.retentionMs = 100 * minuteMs
+        restarted.stored = begunTracker().stored
+        restarted.willRead(from: 2, hasRecords: true)
+        #expect(restarted.mustStoreGuarantee)
+        restarted.stored = restarted.guaranteeToStore(highWatermark: 10, now: now)
+        #expect(restarted.stored?.scope == .revoked)
+        #expect(!restarted.mustStoreGuarantee)
+        #expect(restarted.guaranteeToStore(highWatermark: 10, now: now) == nil)
+
+        restarted.sourceResponded(end: 900, localEnd: 10, hasRecords: true, sentAt: now)
+        #expect(restarted.guaranteeToStore(highWatermark: 900, now: now)?.scope == .everyReplica(fromOffset: 900))
+    }
+
+    @Test func theLeaderMayChangeBeforeTheFirstRecord() {
+        var tracker = begunTracker()
+        let now = time(minute: 1)
+        tracker.willRead(from: 2, hasRecords: false)
+        tracker.sourceResponded(end: 900, localEnd: 0, hasRecords: false, sentAt: now)
+        #expect(tracker.firstGuaranteedOffset(now: now) == 0)
+        #expect(tracker.guaranteeToStore(highWatermark: 0, now: now)?.scope == .oneReplica(broker: 2))
+    }
+
+    @Test func theEndOfAFirstCopyIsStoredAtOnce() {
+        var tracker = begunTracker()
+        let now = time(minute: 1)
+        tracker.sourceResponded(end: 900, localEnd: 0, hasRecords: false, sentAt: now)
+        #expect(tracker.guaranteeToStore(highWatermark: 899, now: now) == nil)
+        #expect(tracker.guaranteeToStore(highWatermark: 900, now: now)?.scope == .everyReplica(fromOffset: 900))
+    }
+
+    @Test func earlierLeadersDoNotMatterIfCompactionIsTurnedOnLater() {
+        var tracker = TombstoneTracker()
+        for broker: Int32 in [1, 2] { tracker.willRead(from: broker, hasRecords: true) }
+        tracker.retentionMs = 100 * minuteMs
+        tracker.stored = tracker.guaranteeToStore(highWatermark: 10, now: time(minute: 0))
+        #expect(tracker.firstGuaranteedOffset(now: time(minute: 1)) == 0)
     }
 
     /// The source gets one record in each minute.
@@ -82,7 +137,7 @@ struct TombstoneTrackerTests {
         #expect(tracker.guaranteeToStore(highWatermark: 10, now: now)?.timestamp == now.timestamp)
     }
 
-    @Test(arguments: zip([Int64(0), 1_440], [180, 2]))
+    @Test(arguments: zip([Int64(0), 1_440], [180, 3]))
     func renewalsAreRare(retentionMinutes: Int64, writesInThreeHours: Int) {
         var tracker = begunTracker(retentionMinutes: retentionMinutes)
         var writes = 0
