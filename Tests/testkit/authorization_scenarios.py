@@ -37,9 +37,13 @@ class Scenario:
 
     `then` are requests of the administrator after each: their responses show what the request has done, and they undo
     it.
+
+    With `is_slow`, each request waits until the one before is applied. On a busy machine, Kafka would otherwise fall
+    further behind than the next `settle` waits.
     """
 
-    def __init__(self, name, versions, needs, then=(), **values):
+    def __init__(self, name, versions, needs, then=(), is_slow=False, **values):
+        self.is_slow = is_slow
         self.name, self.api, self.versions, self.then, self.values = name, name.split()[0], versions, then, values
         self.needs = [tuple(each.split(":")) for each in needs.split()]
 
@@ -73,6 +77,8 @@ class Scenario:
                     f"v{version} {user}",
                     stage.outcome(user, request) | {"then": [stage.outcome("admin", each) for each in then]},
                 )
+                if self.is_slow:
+                    stage.settle()
         if self.then:
             stage.settle()
 
@@ -546,6 +552,6 @@ SCENARIOS = [
     ),
     S("RenewDelegationToken", [1, 2], "", hmac=known("hmac", RULED), renewPeriodMs=LONG),
     S("ExpireDelegationToken", [1, 2], "", hmac=known("hmac", RULED), expiryTimePeriodMs=LONG),
-    S("CreateDelegationToken for another", [3], "user:create_tokens", **owner(RULED)),
-    S("CreateDelegationToken", [1, 3], "", **owner(None)),
+    S("CreateDelegationToken for another", [3], "user:create_tokens", is_slow=True, **owner(RULED)),
+    S("CreateDelegationToken", [1, 3], "", is_slow=True, **owner(None)),
 ]
