@@ -7,7 +7,6 @@ import MartletRecords
 extension Consumer {
     private struct RequestedPartition {
         let wanted: WantedRecords
-        let broker: Int32
         let generation: Int
         /// The batch that was read last, if the fetch begins within it to see whether the log still has it.
         let expectedBatch: RecordBatchHeader?
@@ -26,7 +25,7 @@ extension Consumer {
                 continue
             }
             guard !busyBrokers.contains(leader.nodeId) else { continue }
-            byLeader[leader.nodeId, default: []].append(request(for: partition, at: position, from: leader.nodeId))
+            byLeader[leader.nodeId, default: []].append(request(for: partition, at: position))
         }
         for (node, requested) in byLeader {
             for entry in requested { positions[entry.partition]?.phase = .fetching }
@@ -34,9 +33,7 @@ extension Consumer {
         }
     }
 
-    private func request(for partition: TopicPartition, at position: PartitionPosition, from broker: Int32)
-        -> RequestedPartition
-    {
+    private func request(for partition: TopicPartition, at position: PartitionPosition) -> RequestedPartition {
         let isValidated = position.validatedAtDisconnects == client.disconnectCount
         let expectedBatch = isValidated ? nil : position.history.batch(before: position.offset)
         var wanted = WantedRecords(
@@ -44,8 +41,7 @@ extension Consumer {
             offset: expectedBatch == nil ? position.offset : position.offset - 1,
             leaderEpoch: client.metadata.partition(partition)?.leaderEpoch ?? -1)
         wanted.lastFetchedEpoch = position.lastFetchedEpoch
-        return RequestedPartition(
-            wanted: wanted, broker: broker, generation: position.generation, expectedBatch: expectedBatch)
+        return RequestedPartition(wanted: wanted, generation: position.generation, expectedBatch: expectedBatch)
     }
 
     private func isReady(_ partition: TopicPartition, _ now: MonotonicTime) -> Bool {
@@ -72,7 +68,7 @@ extension Consumer {
             switch result {
             case .success(let response):
                 sessions[node]?.succeeded(sessionID: response.sessionID)
-                handle(response.partitions, of: requested, isIncremental: request.isIncremental)
+                handle(response.partitions, of: requested, from: node, isIncremental: request.isIncremental)
             case .failure(let error):
                 sessions[node]?.failed()
                 retry(requested, error)
@@ -101,10 +97,12 @@ extension Consumer {
         positions[entry.partition]?.generation == entry.generation
     }
 
-    private func handle(_ fetched: Client.Fetched, of requested: [RequestedPartition], isIncremental: Bool) {
+    private func handle(
+        _ fetched: Client.Fetched, of requested: [RequestedPartition], from node: Int32, isIncremental: Bool
+    ) {
         for entry in requested where isCurrent(entry) {
             if let partitionResponse = fetched[entry.partition] {
-                handleResponse(partitionResponse, to: entry)
+                handleResponse(partitionResponse, to: entry, from: node)
             } else if isIncremental {
                 positions[entry.partition]?.phase = .ready
             } else {
@@ -113,11 +111,13 @@ extension Consumer {
         }
     }
 
-    private func handleResponse(_ partitionResponse: FetchResponseView.Partition, to entry: RequestedPartition) {
+    private func handleResponse(
+        _ partitionResponse: FetchResponseView.Partition, to entry: RequestedPartition, from node: Int32
+    ) {
         let partition = entry.partition
         let error = partitionResponse.header.errorCode
         switch error {
-        case .none: handleRecords(partitionResponse, to: entry)
+        case .none: handleRecords(partitionResponse, to: entry, from: node)
         case .offsetOutOfRange: handleOutOfRange(entry)
         case .unknownLeaderEpoch:
             client.leaderDoesNotKnow(epoch: entry.wanted.leaderEpoch, of: partition)
@@ -133,7 +133,9 @@ extension Consumer {
         }
     }
 
-    private func handleRecords(_ partitionResponse: FetchResponseView.Partition, to entry: RequestedPartition) {
+    private func handleRecords(
+        _ partitionResponse: FetchResponseView.Partition, to entry: RequestedPartition, from node: Int32
+    ) {
         let partition = entry.partition
         guard let position = positions[partition] else { return }
         positions[partition]?.phase = .ready
@@ -157,7 +159,7 @@ extension Consumer {
             positions[partition]?.generation = generation
             return
         }
-        delegate?.consumer(self, willRead: partition, from: entry.broker)
+        delegate?.consumer(self, willRead: partition, from: node)
         deliver(partition, partitionResponse)
     }
 

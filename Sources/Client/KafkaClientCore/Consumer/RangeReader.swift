@@ -84,6 +84,7 @@ public final class RangeReader: ConsumerDelegate {
         reader = RangeReader(
             ranges, client: client, isolationLevel: isolationLevel, fetchBytes: fetchBytes, visit: visit
         ) { result in
+            // This closure has retained the reader, which retains the closure. That cycle ends here.
             _ = reader.take()
             completion(result)
         }

@@ -130,6 +130,7 @@ package final class NewestFirstSearch<Copy> {
             return completion(.failure(.topicDeleted(selection.topic)))
         }
         let progress = scan.progress(delivering: chosenCount)
+        // The step's deadline stops a round before its reader would report the stall.
         if progress.scanned.isEmpty, deletedCount == 0, let partition = progress.rest.keys.min() {
             return completion(.failure(.stalled(partition)))
         }

@@ -30,6 +30,7 @@ public struct TombstoneGuarantee: Sendable, Equatable {
     /// - Throws: if fewer than 24 bytes remain.
     public init(from cursor: inout ByteCursor) throws(DecodeError) {
         let offset = try cursor.int64()
+        // A negative offset stands for a broker: -1 for broker 0, -2 for broker 1, and so on.
         let scope: Scope =
             offset >= 0 ? .everyReplica(fromOffset: offset) : .oneReplica(broker: Int32(clamping: -1 - offset))
         try self.init(scope: scope, timestamp: cursor.int64(), retentionMs: cursor.int64())

@@ -77,6 +77,8 @@ final class MirrorCheckpoints {
     /// Stores the tombstone guarantees that are due. One that is not stored stays due.
     ///
     /// A renewal does not hold up its partition, so mirroring goes on while the metadata cannot be written.
+    /// A provisional guarantee does not wait for `renewalInterval`. A missing one holds up its partition, and with one
+    /// for a single replica a restart could halt a first copy that has ended.
     func storeGuarantees(of partitions: [MirroredPartition]) {
         guard !isStoringGuarantees else { return }
         let isRenewing = loop.now >= nextRenewal

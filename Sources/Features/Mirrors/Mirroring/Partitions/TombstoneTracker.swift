@@ -70,7 +70,8 @@ public struct TombstoneTracker {
     /// has ended could halt after a restart.
     public var isStoredProvisional: Bool {
         switch stored?.scope {
-        case nil, .oneReplica?, .revoked?: true
+        case nil: retentionMs != .max
+        case .oneReplica?, .revoked?: true
         case .everyReplica?: false
         }
     }

@@ -137,6 +137,7 @@ struct TombstoneTrackerTests {
         #expect(tracker.guaranteeToStore(highWatermark: 10, now: now)?.timestamp == now.timestamp)
     }
 
+    /// With a day's retention, two writes are renewals. One more replaces the guarantee of the first copy at once.
     @Test(arguments: zip([Int64(0), 1_440], [180, 3]))
     func renewalsAreRare(retentionMinutes: Int64, writesInThreeHours: Int) {
         var tracker = begunTracker(retentionMinutes: retentionMinutes)
