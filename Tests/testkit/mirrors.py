@@ -127,9 +127,9 @@ def commit(broker, group, topic, offset, epoch=-1, metadata=""):
     wait_until(is_stored, seconds=120)
 
 
-def write_customer(source, value, key="customer"):
+def write_keyed(source, key, value, topic="t"):
     producer = Producer({"bootstrap.servers": source.address})
-    producer.produce("t", value, key)
+    producer.produce(topic, value, key)
     assert producer.flush(60) == 0
 
 
@@ -138,7 +138,7 @@ def keys(broker):
 
 
 def delete_customer_and_its_tombstone(source):
-    write_customer(source, None)
+    write_keyed(source, "customer", None)
     wait_until(lambda: write(source, "t", "rolls") and "customer" not in keys(source), seconds=120)
 
 
@@ -161,8 +161,8 @@ def unevenly_compacted(directory):
     with cluster:
         clients.create_topic(cluster, "t", replicas=2, **COMPACTED, **{"delete.retention.ms": "0"})
         elect(cluster, 2)
-        write_customer(cluster, bytes(60_000), key="kept")
-        write_customer(cluster, bytes(900_000))
+        write_keyed(cluster, "kept", bytes(60_000))
+        write_keyed(cluster, "customer", bytes(900_000))
         delete_customer_and_its_tombstone(cluster.brokers[1])
         cluster.call("config", "set", "--topic", "t", "delete.retention.ms=86400000")
         yield cluster

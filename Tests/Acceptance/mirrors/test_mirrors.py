@@ -3,7 +3,6 @@
 import json
 import shutil
 import signal
-import time
 import urllib.request
 
 import pytest
@@ -46,13 +45,9 @@ def state_is(state):
 def test_a_new_mirror_has_stored_the_offsets_when_its_command_returns(source, target):
     """The target has no topic for offsets yet, so the mirror's first round cannot store them."""
     mirrors.commit(source, "g", "t", 0)
-    began = time.monotonic()
     created = json.loads(mirrors.create(source, target, "t", "--json"))
-    if created["problem"]:
-        # On a busy machine the coordinator can take so long that the problem counts as a lasting one.
-        assert time.monotonic() - began >= 5, created
-    else:
-        assert list(mirrors.offsets(target, "g")) == [("t", 0)]
+    assert (created["problem"], created["groups"]) == (None, 1)
+    assert list(mirrors.offsets(target, "g")) == [("t", 0)]
 
 
 @pytest.mark.nightly

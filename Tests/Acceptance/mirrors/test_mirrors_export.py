@@ -69,8 +69,7 @@ class Export:
 
 @pytest.fixture
 def export(make_broker, kafka):
-    settings = mirrors.SETTINGS | {"log.cleaner.backoff.ms": 100, "log.initial.task.delay.ms": 100}
-    return Export(make_broker("source", settings=settings).start(), kafka)
+    return Export(make_broker("source", settings=mirrors.QUICK_COMPACTION).start(), kafka)
 
 
 def records(broker, topic, partitions=1):
@@ -210,21 +209,15 @@ def test_a_compacted_topic_with_more_ranges_than_a_page(export, kafka):
 @pytest.mark.parametrize("retention", [1200, 86_400_000])
 def test_a_gap_ends_the_command_only_if_it_may_hide_a_tombstone(export, retention):
     source = export.source
-    compacted = {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"}
-    clients.create_topic(source, "t.keys", **compacted, **{"delete.retention.ms": str(retention)})
-    producer = Producer({"bootstrap.servers": source.address})
-
-    def write_customer(value):
-        producer.produce("t.keys", value, b"customer")
-        assert producer.flush(60) == 0
+    clients.create_topic(source, "t.keys", **mirrors.COMPACTED, **{"delete.retention.ms": str(retention)})
 
     def values(broker, topic):
         return [value for key, value, *_ in contents(broker, topic)[0] if key == b"customer"]
 
-    write_customer(b"address")
+    mirrors.write_keyed(source, "customer", b"address", topic="t.keys")
     export.finish()
-    write_customer(b"replaced")
-    write_customer(None)
+    mirrors.write_keyed(source, "customer", b"replaced", topic="t.keys")
+    mirrors.write_keyed(source, "customer", None, topic="t.keys")
     kept = [] if retention == 1200 else [None]
     wait_until(lambda: write(source, "t.keys", "rolls") and values(source, "t.keys") == kept, seconds=120)
     if kept:
@@ -367,13 +360,26 @@ def test_nothing_is_lost_or_doubled_over_kills(export, kafka):
     def copy_end():
         return transactions.ends([kafka], export.copy)[0]
 
-    def wait_for_growth(running):
-        """Returns when records have arrived, and so mostly before their commit."""
+    def growth():
+        """A condition that holds when records have arrived, and so mostly before their commit."""
         goal = min(max(copy_end(), 0) + 2, len(values))
-        wait_until(lambda: copy_end() >= goal or is_blocked(running), seconds=120)
+        return lambda: copy_end() >= goal
 
     def is_blocked(running):
         return any("has an open transaction" in line for line in running.lines)
+
+    def wait_for_growth(running):
+        wait_until(growth(), seconds=120)
+        assert not is_blocked(running), running.lines
+
+    def wait_with_repair(running, condition):
+        """After a kill, Kafka 4.3.1 was seen to leave a committed transaction open. The same process has to go on
+        when that is repaired."""
+        wait_until(lambda: condition() or is_blocked(running), seconds=120)
+        if not condition():
+            for topic in (export.copy, export.journal):
+                transactions.commit_open_transactions(kafka, topic)
+            wait_until(condition, seconds=120)
 
     for _ in range(4):
         with export.start("--throttle", "100K") as running:
@@ -381,16 +387,13 @@ def test_nothing_is_lost_or_doubled_over_kills(export, kafka):
     with export.start("--throttle", "100K") as running:
         for victim in (source, kafka):
             wait_for_growth(running)
-            assert not is_blocked(running), running.lines
             victim.restart_after_kill()
-        wait_for_growth(running)
+        wait_with_repair(running, growth())
         assert running.process.poll() is None, running.lines
-    # After a kill, Kafka 4.3.1 was seen to leave a committed transaction open.
-    if is_blocked(running):
-        for topic in (export.copy, export.journal):
-            transactions.commit_open_transactions(kafka, topic)
     mirrors.commit(source, export.name, "t", 3999)
-    export.finish()
+    with export.start("--until-end") as running:
+        wait_with_repair(running, lambda: running.ended)
+        assert running.process.wait(30) == 0, running.lines
     transactions.check_exactly_once([export.values()], [values])
     assert mirrors.offsets(kafka, export.name)[export.copy, 0][0] == records(kafka, export.copy)[0][-1][0]
     code, (row,) = export.verify()

@@ -4,7 +4,7 @@ import pytest
 
 from testkit import clients, mirrors, transactions
 from testkit.cli import call, run
-from testkit.mirrors import COMPACTED, delete_customer_and_its_tombstone, keys, write, write_customer
+from testkit.mirrors import COMPACTED, delete_customer_and_its_tombstone, keys, write, write_keyed
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -30,7 +30,7 @@ def final_state(source, target):
 
 def test_a_tombstone_that_was_removed_during_an_outage_halts_until_a_recopy(source, target):
     clients.create_topic(source, "t", **COMPACTED, **{"delete.retention.ms": "1200"})
-    write_customer(source, b"address")
+    write_keyed(source, "customer", b"address")
     mirrors.create(source, target, "t", "--set", "delete.retention.ms=86400000")
     mirrors.wait_for_end([source], target)
     target.kill()
@@ -51,7 +51,7 @@ def test_a_tombstone_that_was_removed_during_an_outage_halts_until_a_recopy(sour
 @pytest.mark.nightly
 def test_so_does_one_that_a_slow_mirror_reaches_too_late(source, target):
     clients.create_topic(source, "t", **COMPACTED, **{"delete.retention.ms": "1200"})
-    write_customer(source, bytes(150_000))
+    write_keyed(source, "customer", bytes(150_000))
     mirrors.create(source, target, "t", "--throttle", "10K")
     mirrors.wait_for_end([source], target)
     delete_customer_and_its_tombstone(source)
@@ -87,7 +87,7 @@ def test_gaps_within_the_retention_are_mirrored_also_after_a_crash(source, targe
         wait_until(lambda: write(source, "t", "rolls") and replaced not in mirrors.batches([source], "t"), seconds=120)
 
     clients.create_topic(source, "t", **COMPACTED)
-    write_customer(source, b"address")
+    write_keyed(source, "customer", b"address")
     make_gap()
     mirrors.create(source, target, "t", "--set", "delete.retention.ms=0")
     assert final_state(source, target) == "copying"
