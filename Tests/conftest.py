@@ -1,6 +1,7 @@
 """The fixtures and hooks of all Python tests."""
 
 import os
+import resource
 import shutil
 import subprocess
 import sys
@@ -16,6 +17,10 @@ from testkit.tools import Tools
 # `make test` runs these tests; the makes that they start themselves shall behave as a user's do.
 for name in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL"):
     os.environ.pop(name, None)
+
+# Some tests open thousands of connections. A login on Debian may open only 1,024 files until it raises that limit.
+_, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
 
 
 def pytest_report_header():

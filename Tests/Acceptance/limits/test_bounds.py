@@ -44,12 +44,11 @@ def many_peers(broker, number):
     return peers, [peers.enter_context(Peer(broker, receive_buffer=4_096)) for _ in range(number)]
 
 
-def allow_descriptors(number):
+def need_descriptors(number):
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if hard < 4 * number:
         print(f"SKIPPED: no more than {hard} files may be open, which is less than 4 x {number}")
         pytest.skip(f"no more than {hard} files may be open")
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
 
 
 # Frames
@@ -360,7 +359,7 @@ def test_1_000_peers_that_read_nothing(broker):
 
 
 def test_2_000_frames_that_do_not_end(broker):
-    allow_descriptors(2_000)
+    need_descriptors(2_000)
     with attack(broker, "2,000 frames of 1 MB that do not end", THOUSAND) as memory:
         peers, all_of_them = many_peers(broker, 2_000)
         with peers:
@@ -376,7 +375,7 @@ def test_2_000_frames_that_do_not_end(broker):
 
 
 def test_5_000_idle_connections(broker):
-    allow_descriptors(5_000)
+    need_descriptors(5_000)
     with attack(broker, "5,000 idle connections", 50 * MIB) as memory:
         peers, all_of_them = many_peers(broker, 5_000)
         with peers:

@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import os
 import re
-import resource
 import socket
 import ssl
 import subprocess
@@ -363,7 +362,6 @@ def test_what_is_no_handshake_is_closed_and_logged_once(start, root):
 @pytest.mark.martlet
 def test_half_handshakes_take_bounded_memory_and_lock_nobody_out(start, root):
     count, at_a_time = 1_200, 512
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     broker = start(
         {
             "martlet.shards": 1,
