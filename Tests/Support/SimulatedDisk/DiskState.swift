@@ -176,6 +176,8 @@ extension DiskState {
 
     func size(of identifier: Identifier) -> Int { contents[identifier]?.cached.count ?? 0 }
 
+    func failedSyncs(of identifier: Identifier) -> Int { contents[identifier]?.failedSyncs ?? 0 }
+
     func read(_ identifier: Identifier, into buffer: UnsafeMutableRawBufferPointer, at position: Int) -> Int {
         contents[identifier]?.read(into: buffer, at: position) ?? 0
     }

@@ -19,6 +19,8 @@ struct SimulatedContent: Sendable {
     private var possibleSizes = 0...0
     /// Where the reserved space ends, in whole pages; never before the last byte.
     private(set) var allocatedEnd = 0
+    /// How many syncs have abandoned pages of this file, including those of the whole file system.
+    private(set) var failedSyncs = 0
 
     init() {}
 
@@ -76,6 +78,8 @@ struct SimulatedContent: Sendable {
 
     /// A sync that the disk refused: the pages count as clean from now on, as on Linux, but were not written.
     mutating func failSync() {
+        guard !dirty.isEmpty else { return }
+        failedSyncs += 1
         abandoned.formUnion(dirty)
         dirty = []
     }

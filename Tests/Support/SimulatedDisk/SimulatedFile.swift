@@ -8,12 +8,15 @@ final class SimulatedFile: File {
     private let machine: SimulatedMachine
     private let identifier: DiskState.Identifier
     private let isWritable: Bool
+    /// How many syncs of the file had failed when this handle was opened, or last reported one.
+    private let reported: Mutex<Int>
 
     init(machine: SimulatedMachine, path: String, identifier: DiskState.Identifier, isWritable: Bool) {
         self.machine = machine
         self.path = path
         self.identifier = identifier
         self.isWritable = isWritable
+        reported = Mutex(machine.state.withLock { $0.disk.failedSyncs(of: identifier) })
     }
 
     deinit {
@@ -76,9 +79,18 @@ final class SimulatedFile: File {
                     state.failedSyncs += 1
                     _ = state.disk.withContent(identifier, modifiedAt: nil) { $0.failSync() }
                 }
+                _ = takeUnreportedFailure()
             }
             throw error
         }
+        if takeUnreportedFailure() { throw FileError(FileOperation.sync.rawValue, path, code: EIO) }
+    }
+
+    /// Linux reports a page that it could not write once to each open handle of the file, whichever sync has met the
+    /// error (`errseq_t`, since Linux 4.13).
+    private func takeUnreportedFailure() -> Bool {
+        let failed = machine.state.withLock { $0.disk.failedSyncs(of: identifier) }
+        return reported.withLock { exchange(&$0, with: failed) < failed }
     }
 
     func truncate(to size: Int64) throws(FileError) {
@@ -138,10 +150,7 @@ final class SimulatedVolume: Volume {
             throw error
         }
         let failed = machine.state.withLock { $0.failedSyncs }
-        let isNew = reported.withLock { reported in
-            defer { reported = failed }
-            return reported < failed
-        }
+        let isNew = reported.withLock { exchange(&$0, with: failed) < failed }
         if isNew { throw FileError(FileOperation.syncFileSystem.rawValue, path, code: EIO) }
     }
 }

@@ -51,12 +51,25 @@ import Testing
             try disk.syncDirectory("/")
             disk.withFaults { $0.script(.syncFileSystem, .broken) }
             #expect(throws: FileError("syncFileSystem", "/", code: 5)) { try disk.volume(of: "/").sync() }
+            #expect(throws: FileError("sync", "f", code: 5)) { try file.sync() }
             try file.writeAll(Array("b".utf8), at: 0)
             try file.sync()
         } describe: {
             try $0.text(of: "f") ?? "gone"
         }
         #expect(left == ["b" + page("a").dropFirst()])
+    }
+
+    @Test func onlyAnOpenFileWithUnsyncedPagesHearsOfAnErrorThatItsVolumeHasMet() throws {
+        let unsynced = try disk.put("a", in: "unsynced")
+        let synced = try disk.put("a", in: "synced")
+        try synced.sync()
+        disk.withFaults { $0.script(.syncFileSystem, .broken) }
+        #expect(throws: FileError("syncFileSystem", "/", code: 5)) { try disk.volume(of: "/").sync() }
+        try synced.sync()
+        try disk.open("unsynced", .readWrite).sync()
+        #expect(throws: FileError("sync", "unsynced", code: 5)) { try unsynced.sync() }
+        try unsynced.sync()
     }
 
     /// Linux tells each open volume of every write error since its opening, once, whoever else was told.
