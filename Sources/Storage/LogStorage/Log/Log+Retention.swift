@@ -72,7 +72,11 @@ public struct SegmentDeletion: Sendable {
     }
 
     private func prepare() throws(FileError) {
-        if let emptySegment { _ = try location.fileSystem.open(location.path(emptySegment, .log), .readWriteCreate) }
+        if let emptySegment, let formerActive = segments.last {
+            // As after any roll, the segment is synced before the producer snapshot at its end is written.
+            try syncIfPresent(location.path(formerActive.baseOffset, .log))
+            _ = try location.fileSystem.open(location.path(emptySegment, .log), .readWriteCreate)
+        }
         try keepProducers()
         // Recovery removes the segments before the marker, so it comes after the files that replace them.
         try location.fileSystem.syncDirectory(location.directory)
@@ -98,6 +102,10 @@ public struct SegmentDeletion: Sendable {
     private func keepProducers() throws(FileError) {
         let path = location.path(firstSegment, .snapshot)
         if let newSnapshot { return try location.fileSystem.replace(path, with: newSnapshot.bytes, sync: true) }
+        try syncIfPresent(path)
+    }
+
+    private func syncIfPresent(_ path: String) throws(FileError) {
         do {
             try location.fileSystem.open(path, .readWrite).sync()
         } catch {
@@ -193,6 +201,13 @@ extension Log {
     private func replaceActive(now: WallTime) {
         roll(now: now)
         for index in segments.segments.indices { segments.segments[index].needsSealing = false }
+        // The deletion is not durable at once. If the next sync left out the old active segment:
+        //
+        // 1. A write to it has failed, and was cut off.
+        // 2. A batch in the new segment is synced and acknowledged.
+        // 3. A power loss brings back the old segment, with the remains of the failed write.
+        // 4. Recovery cuts the log there, and the new segment with it.
+        if segments.segments.contains(where: \.isDirty) { syncState.dirty.closedFiles = true }
     }
 
     private func remove(_ deleted: [DeletedSegment], newStart: Int64) -> SegmentDeletion {

@@ -138,8 +138,8 @@ extension LogRecoverer {
                 if !staysUnindexed { try storeIndexes(of: index) }
                 segments[index].hasBadIndexes = false
             }
-            // The last process may have cut the last segment at the recovery point, and ended before it synced that.
-            if !isClean, segments[index].nextOffset > recoveryPoint || hasChanged || index == segments.count - 1 {
+            // A segment that ends at the recovery point may have been cut there without a sync, as after a failed write.
+            if !isClean, segments[index].nextOffset >= recoveryPoint || hasChanged || index == segments.count - 1 {
                 try makeDurable(index, defersSync: defersSync)
             }
             segments[index].closeFiles()

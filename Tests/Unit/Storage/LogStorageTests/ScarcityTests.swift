@@ -110,6 +110,43 @@ struct ScarcityTests {
         #expect(try recovered.offsets() == [0...0, 1...1])
     }
 
+    /// Leaves offset 0, and behind it the unsynced removal of a failed write.
+    private func failSecondWrite() throws {
+        harness.configuration.segmentBytes = 16_384
+        try harness.reopen()
+        try harness.append(Batch(valueSize: 5_000))
+        try disk.volume(of: harness.directory).sync()
+        disk.capacity = 0
+        #expect(throws: FileError.self) { try harness.append(Batch(valueSize: 11_000)) }
+        disk.capacity = nil
+    }
+
+    @Test(arguments: UInt64(0)..<20)
+    func aFailedWriteDoesNotComeBackWithASegmentThatRetentionWasDeleting(seed: UInt64) throws {
+        try failSecondWrite()
+        let later = harness.now + .milliseconds(30 * 86_400_000)
+        try #require(harness.enforceRetention(now: later, highWatermark: 1) != nil)
+        // The files of the deleted segment have not been renamed yet.
+        try harness.append(Batch())
+
+        var generator = SeededGenerator(seed: seed)
+        let recovered = try LogHarness(disk.crash(using: &generator), harness.directory, afterCrashWith: 0)
+        #expect(try recovered.offsets(from: 1) == [1...1])
+    }
+
+    @Test(arguments: UInt64(0)..<20)
+    func aFailedWriteDoesNotComeBackAfterARollAndARecovery(seed: UInt64) throws {
+        try failSecondWrite()
+        try harness.append(Batch(valueSize: 12_000).bytes, sync: false)
+        try #require(harness.log.segmentCount == 2)
+        try restartWithFullDisk()
+        try harness.append(Batch())
+
+        var generator = SeededGenerator(seed: seed)
+        let recovered = try LogHarness(disk.crash(using: &generator), harness.directory, afterCrashWith: 1)
+        #expect(try recovered.offsets() == [0...0, 1...1, 2...2])
+    }
+
     @Test func noIntactBatchIsCutWithoutACopy() throws {
         try writeWithoutSync(count: 3)
         var content = try harness.content(firstLog)
