@@ -243,9 +243,8 @@ bench: build kafka-home java-packages .build/bench/installed ## Measure producer
 
 SOURCES := Package.swift Sources Tests Tools Fuzz/Sources Fuzz/Tests Benchmarks/client Benchmarks/streams Examples/payments/Package.swift Examples/payments/Sources
 
-# The formatter opens all its files at once, so it gets them in portions.
 format: $(RUFF) ## Format the Swift and Python sources
-	find $(SOURCES) -name '.?*' -prune -o -name '*.swift' -type f -print0 | xargs -0 -n 500 swift format --in-place --parallel
+	Tools/lint-swift --fix $(SOURCES)
 	$(RUFF) check -q --fix-only
 	$(RUFF) format -q
 
