@@ -376,7 +376,8 @@ def test_half_handshakes_take_bounded_memory_and_lock_nobody_out(start, root):
     silent = broker.resident_bytes()
     assert silent - at_first < count * 4 << 10
     stalling_client = root.client()
-    # Some systems prefer P-384. These handshakes then take 5 s of a processor, and on a busy one the next times out.
+    # Some systems prefer P-384, with which these handshakes take 5 s of a processor. On a busy machine, the client
+    # that has to be served after them would time out.
     stalling_client.set_ecdh_curve("prime256v1")
     hello = client_hello(stalling_client)
     for connection in connections:
