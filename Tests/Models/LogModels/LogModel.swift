@@ -103,12 +103,6 @@ extension LogModel {
         guard isBoundary(log.logEndOffset) else {
             throw ModelFailure("ends inside a batch, at \(log.logEndOffset)")
         }
-        if log.logStartOffset > highestStart, log.logStartOffset >= acknowledgedEnd {
-            // Of files whose names were never synced, a later one may be left and an earlier one not.
-            entries.removeAll { $0.offsets.lowerBound < log.logStartOffset }
-            emptyEnd = log.logStartOffset
-            highestStart = log.logStartOffset
-        }
         guard log.logStartOffset >= acknowledgedStart, log.logStartOffset <= highestStart else {
             throw ModelFailure(
                 "starts at \(log.logStartOffset), not between \(acknowledgedStart) and \(highestStart): \(events)")

@@ -3,12 +3,15 @@ import MartletFiles
 
 /// Records that should be there and are not, and what cannot be known without them.
 extension LogRecoverer {
-    /// The offset from which on the directory should have all records; nil if that is where its first segment begins.
-    func expectedStart(_ checkpointed: CheckpointedStart, recoveryPoint: Int64?) -> Int64? {
+    /// The offset from which on the directory should have all records; nil if no records can be missing in front.
+    func expectedStart(_ checkpointed: CheckpointedStart, recoveryPoint: Int64?, _ inventory: LogInventory) -> Int64? {
         if isRestarted || PlantedBug.missingSegmentMovesStart.isOn { return nil }
         if let offset = checkpointed.offset { return max(offset, startMarker.localStartOffset) }
-        // Earlier versions, like Kafka, left out a start that followed from the name of the first segment.
-        if checkpointed.isKnown, recoveryPoint != nil { return nil }
+        // Earlier versions, like Kafka, left out a start that followed from the name of the first segment. That
+        // name also counts if a power loss has left the file empty.
+        if checkpointed.isKnown, recoveryPoint != nil {
+            return inventory.segments.first.map { max($0, startMarker.localStartOffset) }
+        }
         return startMarker.localStartOffset
     }
 

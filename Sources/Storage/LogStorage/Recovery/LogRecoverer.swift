@@ -144,9 +144,11 @@ struct LogRecoverer {
         startMarkers = inventory.startMarkers
         rebuildMarkers = inventory.rebuilds
         try openSegments(inventory, start: max(start.offset ?? 0, startMarker.localStartOffset), recoveryPoint: known)
+        let expected = expectedStart(start, recoveryPoint: known, inventory)
+        try dropEmptySegments(keepingFileAt: expected)
         let hasEpochs = try loadEpochs(recoveryEpoch: recoveryEpoch)
         let firstFile = segments[0].baseOffset
-        if let expected = expectedStart(start, recoveryPoint: known) { try addMissingSegment(at: expected) }
+        if let expected { try addMissingSegment(at: expected) }
         // Without a checkpoint nothing counts as durable, not even segments that have a successor. But a missing first segment
         // was durable if the snapshot after it was written.
         let lowest = inventory.snapshots.contains(firstFile) ? firstFile : segments[0].baseOffset
@@ -243,19 +245,25 @@ extension LogRecoverer {
         snapshotOffsets = inventory.snapshots
         try loadTransactionChecksums()
         for base in inventory.segments { segments.append(try openSegment(base, inventory)) }
-        // Empty segments in front of others are left over from a failed or reverted roll.
+        if segments.isEmpty {
+            let isReached = start <= recoveryPoint ?? 0
+            segments = [Segment(baseOffset: isReached ? start : 0, createdAt: now)]
+        }
+    }
+
+    /// Drops the empty segments in front of others, which a reverted roll or a power loss has left. All remaining
+    /// segments but the last then count as sealed.
+    ///
+    /// - Parameter start: where the log is expected to begin. After a crash, only the name of that file may tell it.
+    private mutating func dropEmptySegments(keepingFileAt start: Int64?) throws(ReadFailure) {
         for index in segments.indices.dropLast().reversed() where segments[index].isEmpty {
-            try remove(segment: segments[index].baseOffset)
-            segments.remove(at: index)
+            let dropped = segments.remove(at: index)
+            if dropped.baseOffset != start { try remove(segment: dropped.baseOffset) }
             hasChanged = true
         }
         for index in segments.indices.dropLast() {
             segments[index].isSealed = true
             segments[index].nextOffset = segments[index + 1].baseOffset
-        }
-        if segments.isEmpty {
-            let isReached = start <= recoveryPoint ?? 0
-            segments = [Segment(baseOffset: isReached ? start : 0, createdAt: now)]
         }
     }
 

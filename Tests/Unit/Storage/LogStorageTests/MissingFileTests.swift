@@ -67,6 +67,18 @@ import Testing
         #expect(try damaged.names(".log") == good.names(".log"))
     }
 
+    /// The power fails after the first checkpoint has stored the recovery point, and before it has stored the start.
+    @Test(arguments: 0..<12)
+    func aFirstSegmentThatWasNeverSyncedDoesNotMoveTheStart(changesOfInterruptedRecovery: Int) throws {
+        while damaged.log.segmentCount < 2 { try damaged.append(Batch(valueSize: 1_000).bytes, sync: false) }
+        try damaged.replace(firstLog, with: [])
+        disk.cutPower(afterChanges: changesOfInterruptedRecovery)
+        try? damaged.reopen(cleanly: false, recoveryPoint: 0, logStartOffset: nil)
+
+        let recovered = try LogHarness(disk.kill(), damaged.directory, afterCrashWith: 0)
+        #expect(recovered.log.logStartOffset == 0 && recovered.log.logEndOffset == 0)
+    }
+
     @Test func deletedSegmentsAreNoDamageBesideAnOldCheckpoint() throws {
         try fill()
         damaged.log.deleteRecords(before: 51)
