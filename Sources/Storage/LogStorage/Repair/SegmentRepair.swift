@@ -132,7 +132,7 @@ public struct SegmentRepair: Sendable {
     /// Stores what the other copy has returned for `nextOffset`, up to the first batch that is damaged too, or that this log never
     /// had. No bytes mean that it has nothing more.
     ///
-    /// - Throws: if a new file cannot be written.
+    /// - Throws: if an old file cannot be read, or a new one cannot be written.
     public mutating func store(_ records: UnsafeRawBufferPointer) throws(FileError) -> Progress {
         let fetchOffset = nextOffset
         try appendFittingBatches(of: records)
@@ -141,6 +141,7 @@ public struct SegmentRepair: Sendable {
             let isLarger = fetchedBytes > damage.positions.count
             let isSmaller = hasAllBatches && fetchedBytes < damage.positions.count
             if isLarger || isSmaller || isOutdated { return .compactedDifferently }
+            if hasAllBatches, try hasLostBytes() { return .compactedDifferently }
         }
         if !hasAllBatches {
             if nextOffset > fetchOffset { return .incomplete }
@@ -152,6 +153,23 @@ public struct SegmentRepair: Sendable {
         try copyOldEnd(from: end.position, to: knownSize)
         for segment in newSegments { try open(segment).sync() }
         return .complete
+    }
+
+    /// Whether the damaged range is empty, or its file was cut inside its first batch. Its size then says nothing of how
+    /// far it was compacted. If the sizes were compared all the same:
+    ///
+    /// 1. This replica has an aborted record, and its file is cut inside the marker, after 61 bytes.
+    /// 2. The other copy has removed the record, and has left only the marker's header, which also has 61 bytes.
+    /// 3. The header replaces the marker, and the record counts as committed.
+    private func hasLostBytes() throws(FileError) -> Bool {
+        let positions = damage.positions
+        if positions.isEmpty { return true }
+        guard end.position == knownSize, let file = try openOld(end.segment, toRead: positions) else { return false }
+        var window = FileWindow(file, end: knownSize, size: BatchWalker.contentWindow)
+        let bytes = try window.load(RecordBatchHeader.size, at: positions.lowerBound)
+        guard let header = RecordBatchHeader(plausible: bytes), header.totalSize > positions.count else { return false }
+        // If the checksum fits the rest of the file, only the batch's length is damaged.
+        return (try? window.checksum(ofBatchAt: positions, mode: .blocking)) != header.checksum
     }
 
     private mutating func appendFittingBatches(of records: UnsafeRawBufferPointer) throws(FileError) {
@@ -229,18 +247,22 @@ public struct SegmentRepair: Sendable {
         try location.fileSystem.open(location.path(segment, .log, LogFiles.temporarySuffix), mode)
     }
 
+    /// Returns nil if the file is gone. Bad sectors read as zeros, so that one does not prevent the repair of another.
+    private func openOld(_ segment: Int64, toRead positions: Range<Int64>) throws(FileError) -> UncachedFile? {
+        let path = location.path(segment, .log)
+        guard try location.fileSystem.status(path) != nil else { return nil }
+        return UncachedFile(try location.fileSystem.open(path, .read), expecting: positions)
+    }
+
     private func copyOldEnd(from first: Int64, to size: Int64) throws(FileError) {
         try copyOldBytes(first..<size, of: end.segment, to: lastSegment, at: position + first - end.position)
     }
 
     /// What the old file has lost meanwhile is missing in the new one too. Recovery finds that, and another repair follows.
-    /// A bad sector is copied as zeros. Otherwise each of two in one file would make the repair of the other fail.
     private func copyOldBytes(_ positions: Range<Int64>, of old: Int64, to new: Int64, at target: Int64)
         throws(FileError)
     {
-        let path = location.path(old, .log)
-        guard !positions.isEmpty, try location.fileSystem.status(path) != nil else { return }
-        let file = UncachedFile(try location.fileSystem.open(path, .read), expecting: positions)
+        guard !positions.isEmpty, let file = try openOld(old, toRead: positions) else { return }
         _ = try file.copy(positions, to: try open(new), shift: target - positions.lowerBound)
     }
 

@@ -251,6 +251,52 @@ import Testing
         #expect(damaged.log.abortedTransactions(from: 0, to: .max).map(\.producerID) == [7, 8])
     }
 
+    @Test(arguments: [true, false])
+    func aFileThatIsCutToTheSizeOfACompactedCopyLosesNoTombstone(isCopyEmpty: Bool) throws {
+        try onBoth { harness in
+            harness.configuration.cleanupPolicy = .compact
+            harness.configuration.deleteRetentionMs = 0
+            harness.log.configure(harness.configuration)
+            try harness.append([Keyed("deleted", "1")])
+            try harness.roll()
+            try harness.append([Keyed("deleted", nil), Keyed("other", isCopyEmpty ? nil : "1")])
+            try harness.roll()
+        }
+        for _ in 0..<2 {
+            try onBoth { try $0.roll() }
+            good.now.timestamp += 1_000
+            try good.compact()
+        }
+        let names = try damaged.names(".log")
+        let bases = names.compactMap { Int64($0.prefix(20)) }
+        let copied = try good.batches().map(\.header).filter { (bases[1]..<bases[2]).contains($0.baseOffset) }
+        let copiedBytes = copied.reduce(0) { $0 + $1.totalSize }
+        try #require(copied.isEmpty == isCopyEmpty)
+        try damaged.replace(names[1], with: Array(damaged.content(names[1]).prefix(copiedBytes)))
+        try damaged.reopen()
+        try #require(damaged.log.corruptOffsets == [bases[1]..<bases[2]])
+
+        try damaged.repair(from: good)
+        #expect(try damaged.table() == (isCopyEmpty ? [:] : ["other": "1"]))
+    }
+
+    @Test func aDamagedLengthAtTheEndOfACompactedSegmentIsRepairedAlone() throws {
+        try onBoth { harness in
+            harness.configuration.cleanupPolicy = .compact
+            harness.log.configure(harness.configuration)
+            try harness.roll()
+        }
+        var bytes = try damaged.content(firstLog)
+        let lastBatch = try #require(try bytes.withUnsafeBytes(batchPositions).last)
+        bytes[lastBatch + RecordBatchHeader.Position.batchLength + 1] ^= 1
+        try damaged.replace(firstLog, with: bytes)
+        try damaged.reopen()
+
+        var repair = try damaged.beginRepair()
+        let progress = try good.bytes(from: repair.nextOffset).withUnsafeBytes { try repair.store($0) }
+        #expect(progress == .complete)
+    }
+
     /// Only the damaged log has compacted a value and its tombstone away. It then loses the place of the value.
     private func loseCompactedValue() throws {
         try onBoth { harness in
