@@ -77,6 +77,15 @@ final class SiteClient {
         return try outcome.mapError { NotYet($0.message) }.get()
     }
 
+    /// Checks the response of a partition's leader. After an error the client looks for the leader again.
+    ///
+    /// - Throws: `NotYet` with the first error.
+    func check(_ errorCodes: [ErrorCode]) throws {
+        guard let code = errorCodes.first(where: { $0 != .none }) else { return }
+        post { $0.client.refreshMetadata() }
+        throw NotYet("\(code)")
+    }
+
     /// Every partition, as some broker describes it.
     func partitions() throws -> [TopicPartition: MetadataResponse.MetadataResponsePartition] {
         let response: MetadataResponse = try call { links, done in
@@ -149,7 +158,8 @@ final class SiteClient {
             links.client.send(request, to: .leader(partition), completion: done)
         }
         let codes = response.topics.flatMap(\.partitions).map(\.errorCode)
-        guard codes == [.none] else { throw NotYet("\(codes)") }
+        try check(codes)
+        guard codes.count == 1 else { throw ModelFailure("DeleteRecords has \(codes.count) results for one partition") }
     }
 
     @discardableResult
