@@ -78,6 +78,9 @@ struct ClusterModel {
 
     init(isReplicated: Bool) { self.isReplicated = isReplicated }
 
+    /// The size of all batches that clients have made.
+    var batchBytes: Int64 { batches.reduce(0) { $0 + Int64($1.bytes.count) } }
+
     mutating func note(_ text: String) {
         if trace.count >= 400 { trace.removeFirst(200) }
         trace.append(text)

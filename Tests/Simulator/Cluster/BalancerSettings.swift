@@ -1,8 +1,10 @@
 /// Lets the balancer act within the seconds that a disturbance lasts.
 enum BalancerSettings {
+    /// In bytes per second.
+    static let throttledRate: Int64 = 20_000
     static let frequentPlans = [
         "martlet.balancer.enable": "true", "martlet.balancer.interval.ms": "500",
-        "martlet.balancer.broker.timeout.ms": "1000", "martlet.balancer.throttled.rate": "20000",
+        "martlet.balancer.broker.timeout.ms": "1000", "martlet.balancer.throttled.rate": "\(throttledRate)",
     ]
 
     /// Empty for five of eight seeds. Those seeds that have quiet periods in `combined` make fewer plans.

@@ -186,10 +186,19 @@ package struct ClusterModelRun: TimedModelRun {
             }
             return image.topics.count == 0 ? "there is no topic" : nil
         }
-        guard try isMet(within: ClusterModelRun.patience, { problem() == nil }) else {
-            throw ModelFailure("healing: \(problem() ?? "")")
-        }
+        let isWhole = try isMet(within: ClusterModelRun.patience) { problem() == nil }
+        if !isWhole, hasBalancer { try awaitThrottledMoves() }
+        if let remaining = problem() { throw ModelFailure("healing: \(remaining)") }
         note("the cluster is whole")
+    }
+
+    /// Gives the moves as long as the balancer's throttle needs for two copies of all batches. The clients are calm
+    /// meanwhile, because each batch would make later moves longer.
+    private func awaitThrottledMoves() throws {
+        let copiedBytes = 2 * world.change { $0.batchBytes }
+        let end = simulation.now + .seconds(copiedBytes / BalancerSettings.throttledRate)
+        var isMoving: Bool { metadata.image.topics.all.contains { $0.partitions.contains(where: \.isReassigning) } }
+        while isMoving, simulation.now < end { try pass(.seconds(10)) }
     }
 
     func settle(_ workload: TransactionWorkload) throws {
