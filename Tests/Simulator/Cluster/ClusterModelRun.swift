@@ -170,30 +170,37 @@ package struct ClusterModelRun: TimedModelRun {
         // The balancer's throttle slows a client's moves down too. If those went on, one would always be under way.
         world.change { $0.areMovesPaused = hasBalancer }
         defer { world.change { $0.areMovesPaused = false } }
-        let problem = { [metadata, members] () -> String? in
-            let image = metadata.image
-            for member in members where !member.hasStarted || image.brokers[member.node]?.isFenced != false {
-                return "broker \(member.id) is fenced"
-            }
-            for topic in image.topics.all.sorted(by: { $0.name < $1.name }) {
-                for (index, partition) in topic.partitions.enumerated()
-                where partition.leader == .none || partition.isReassigning
-                    || partition.inSyncReplicas.count < partition.replicas.count
-                {
-                    return
-                        "\(topic.name)-\(index) is led by \(partition.leader), in sync are \(partition.inSyncReplicas) of \(partition.replicas)"
-                }
-            }
-            return image.topics.count == 0 ? "there is no topic" : nil
-        }
         let isWhole = try isMet(within: ClusterModelRun.patience) { problem() == nil }
-        if !isWhole, hasBalancer { try awaitThrottledMoves() }
+        if !isWhole, hasBalancer {
+            if let remaining = problem(allowingMoves: true) { throw ModelFailure("healing: \(remaining)") }
+            try awaitThrottledMoves()
+        }
         if let remaining = problem() { throw ModelFailure("healing: \(remaining)") }
         note("the cluster is whole")
     }
 
-    /// Gives the moves as long as the balancer's throttle needs for two copies of all batches. The clients are calm
-    /// meanwhile, because each batch would make later moves longer.
+    /// What keeps the cluster from being whole; nil if nothing does.
+    ///
+    /// - Parameter allowingMoves: whether a partition may be moving, with its new replicas not yet in sync.
+    private func problem(allowingMoves: Bool = false) -> String? {
+        let image = metadata.image
+        for member in members where !member.hasStarted || image.brokers[member.node]?.isFenced != false {
+            return "broker \(member.id) is fenced"
+        }
+        for topic in image.topics.all.sorted(by: { $0.name < $1.name }) {
+            for (index, partition) in topic.partitions.enumerated() {
+                let isInSync = partition.inSyncReplicas.count == partition.replicas.count
+                let hasItsReplicas = partition.isReassigning ? allowingMoves : isInSync
+                if partition.leader != .none, hasItsReplicas { continue }
+                return
+                    "\(topic.name)-\(index) is led by \(partition.leader), in sync are \(partition.inSyncReplicas) of \(partition.replicas)"
+            }
+        }
+        return image.topics.count == 0 ? "there is no topic" : nil
+    }
+
+    /// Gives the moves as long as the balancer's throttle needs for two copies of all batches, since the balancer may go
+    /// on to move any partition. The clients are calm meanwhile, because each batch would make later moves longer.
     private func awaitThrottledMoves() throws {
         let copiedBytes = 2 * world.change { $0.batchBytes }
         let end = simulation.now + .seconds(copiedBytes / BalancerSettings.throttledRate)
