@@ -67,7 +67,7 @@ struct JobClient {
             $0.client.send(request, to: .leader(partition), completion: $1)
         }
         let rows = response.responses.flatMap(\.partitions)
-        try client.check([response.errorCode] + rows.map(\.errorCode))
+        try check([response.errorCode] + rows.map(\.errorCode))
         return try rows.flatMap(acquiredJobs)
     }
 
@@ -93,7 +93,7 @@ struct JobClient {
         let response: ShareAcknowledgeResponse = try client.call { [request] in
             $0.client.send(request, to: .leader(partition), completion: $1)
         }
-        try client.check([response.errorCode] + response.responses.flatMap(\.partitions).map(\.errorCode))
+        try check([response.errorCode] + response.responses.flatMap(\.partitions).map(\.errorCode))
     }
 
     /// Does what `martlet group reset-offsets` does for one partition.
@@ -121,6 +121,12 @@ struct JobClient {
             throw NotYet("\(group) has no lag in \(partition)")
         }
         return waiting + details.inFlight + details.retrying
+    }
+
+    private func check(_ errorCodes: [ErrorCode]) throws {
+        guard let code = errorCodes.first(where: { $0 != .none }) else { return }
+        client.post { $0.client.refreshMetadata() }
+        throw NotYet("\(code)")
     }
 
     private func acquiredJobs(in row: ShareFetchResponse.PartitionData) throws -> [CommittedRead.Row] {

@@ -77,15 +77,6 @@ final class SiteClient {
         return try outcome.mapError { NotYet($0.message) }.get()
     }
 
-    /// Checks the response of a partition's leader. After an error the client looks for the leader again.
-    ///
-    /// - Throws: `NotYet` with the first error.
-    func check(_ errorCodes: [ErrorCode]) throws {
-        guard let code = errorCodes.first(where: { $0 != .none }) else { return }
-        post { $0.client.refreshMetadata() }
-        throw NotYet("\(code)")
-    }
-
     /// Every partition, as some broker describes it.
     func partitions() throws -> [TopicPartition: MetadataResponse.MetadataResponsePartition] {
         let response: MetadataResponse = try call { links, done in
@@ -148,18 +139,7 @@ final class SiteClient {
     }
 
     func deleteRecords(of partition: TopicPartition, before offset: Int64) throws {
-        let response: DeleteRecordsResponse = try call { links, done in
-            var row = DeleteRecordsRequest.DeleteRecordsPartition()
-            (row.partitionIndex, row.offset) = (partition.partition, offset)
-            var topic = DeleteRecordsRequest.DeleteRecordsTopic()
-            (topic.name, topic.partitions) = (partition.topic, [row])
-            var request = DeleteRecordsRequest()
-            (request.topics, request.timeoutMs) = ([topic], 2_000)
-            links.client.send(request, to: .leader(partition), completion: done)
-        }
-        let codes = response.topics.flatMap(\.partitions).map(\.errorCode)
-        try check(codes)
-        guard codes.count == 1 else { throw ModelFailure("DeleteRecords has \(codes.count) results for one partition") }
+        try call { $0.client.admin.topics.trim(by: [OffsetMove(partition, to: offset)], completion: $1) }
     }
 
     @discardableResult
