@@ -21,8 +21,14 @@ struct ReplicaLog {
     /// nil for a log without segments.
     let firstSegmentOffset: Int64?
 
-    /// All that the batches span, in any order.
-    var offsets: [Int64] { batches.values.flatMap { $0.header.baseOffset..<$0.header.nextOffset } }
+    /// The offset after the last batch of the last segment.
+    private var endOffset: Int64 = 0
+
+    /// All that the batches span, in any order. No checksum covers a base offset, so damage can move a batch beyond the
+    /// log's end. Such a batch is left out.
+    var offsets: [Int64] {
+        batches.values.flatMap { $0.header.baseOffset..<$0.header.nextOffset }.filter { $0 < endOffset }
+    }
 
     /// - Parameter skipsDamage: whether bytes that are no intact batch are passed over. Otherwise they are a failure.
     init(_ disk: SimulatedFileSystem, _ directory: String, skipsDamage: Bool = false) throws {
@@ -37,6 +43,7 @@ struct ReplicaLog {
                 }
                 guard let batch = try Self.firstBatch(of: rest) else { break }
                 batches[batch.header.baseOffset] = batch
+                endOffset = batch.header.nextOffset
                 rest.removeFirst(batch.bytes.count)
             }
         }
