@@ -84,22 +84,9 @@ struct RepairedFiles: Sendable {
         }
     }
 
-    /// Adds the damaged ranges that are still at their places. Recovery compares few checksums, and would not find them again.
-    func keepOtherDamage(in recovered: inout SegmentSet) {
-        var replaced: Range<Int64> = 0..<0
-        if case .segments(let new) = repair { replaced = new.replacedOffsets }
-        for old in segments.segments {
-            guard let index = recovered.index(of: old.baseOffset) else { continue }
-            let hasSameSize = recovered.segments[index].writtenSize == old.writtenSize
-            for range in old.damage where !range.positions.isEmpty {
-                let isBefore = range.offsets.upperBound <= replaced.lowerBound
-                let isAfter = range.offsets.lowerBound >= replaced.upperBound
-                guard isBefore || isAfter && hasSameSize, !range.offsets.isEmpty,
-                    range.positions.upperBound <= recovered.segments[index].writtenSize
-                else { continue }
-                recovered.segments[index].recordUnlessKnown(range)
-            }
-        }
+    /// The offsets whose old bytes are not kept.
+    var replacedOffsets: Range<Int64> {
+        if case .segments(let new) = repair { new.replacedOffsets } else { 0..<0 }
     }
 
     /// If the active segment has lost bytes, an empty one after it keeps the end of the log.

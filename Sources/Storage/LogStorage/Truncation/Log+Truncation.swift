@@ -32,7 +32,8 @@ extension Log {
         cleanedOffset = min(cleanedOffset, cut.end)
         epochs.truncate(from: cut.end)
         return LogTruncation(
-            change: .cut(cut, offsetChecksums: offsetChecksumFile), location: location, configuration: configuration,
+            change: .cut(cut, of: segments, offsetChecksums: offsetChecksumFile), location: location,
+            configuration: configuration,
             recoveryPoint: recoveryPoint,
             logStartOffset: localStartOffset, now: now)
     }

@@ -10,7 +10,7 @@ import MartletFiles
 /// A crash leaves the log as it was, as it was up to some later batch than the cut, or as it is to be.
 public struct LogTruncation: Sendable {
     enum Change: Sendable {
-        case cut(LogCut, offsetChecksums: OffsetChecksumFile?)
+        case cut(LogCut, of: SegmentSet, offsetChecksums: OffsetChecksumFile?)
         case restart(LogRestart)
         case repair(RepairedFiles)
     }
@@ -42,7 +42,7 @@ public struct LogTruncation: Sendable {
     /// - Throws: if a file cannot be changed or synced, or the log cannot be recovered afterwards.
     public func perform() throws(FileError) -> RecoveredLog {
         switch change {
-        case .cut(let cut, let offsetChecksums):
+        case .cut(let cut, let segments, let offsetChecksums):
             do {
                 try perform(cut, offsetChecksums: offsetChecksums)
             } catch .file(let error) {
@@ -50,15 +50,36 @@ public struct LogTruncation: Sendable {
             } catch {
                 throw location.unreadable
             }
-        case .repair(let files): try files.perform()
+            return try recover(keepingDamageOf: segments, outside: cut.end..<Int64.max)
+        case .repair(let files):
+            try files.perform()
+            return try recover(keepingDamageOf: files.segments, outside: files.replacedOffsets)
         case .restart(let restart):
             try restart.perform()
             return RecoveredLog(after: restart, configuration, now: now)
         }
+    }
+
+    /// Recovers the log, and adds the damaged ranges that are still at their places. Recovery compares few checksums, and
+    /// would not find them again.
+    private func recover(keepingDamageOf old: SegmentSet, outside changed: Range<Int64>) throws(FileError)
+        -> RecoveredLog
+    {
         var recovered = try LogRecovery.recover(
             directory: location.directory, fileSystem: location.fileSystem, configuration: configuration,
             wasCleanShutdown: false, recoveryPoint: recoveryPoint, logStartOffset: logStartOffset, now: now)
-        if case .repair(let files) = change { files.keepOtherDamage(in: &recovered.segments) }
+        for segment in old.segments {
+            guard let index = recovered.segments.index(of: segment.baseOffset) else { continue }
+            let size = recovered.segments.segments[index].writtenSize
+            for range in segment.damage where !range.positions.isEmpty && !range.offsets.isEmpty {
+                let isBefore = range.offsets.upperBound <= changed.lowerBound
+                let isAfter = range.offsets.lowerBound >= changed.upperBound
+                guard isBefore || isAfter && size == segment.writtenSize, range.positions.upperBound <= size else {
+                    continue
+                }
+                recovered.segments.segments[index].recordUnlessKnown(range)
+            }
+        }
         return recovered
     }
 

@@ -60,6 +60,13 @@ import Testing
         #expect(damaged.log.corruptOffsets == [8..<10, 70..<72])
     }
 
+    @Test func damageStaysKnownAfterATruncationBehindIt() throws {
+        damaged.settle(damaged.log.markDamaged([2..<4]))
+        try damaged.truncate(to: 118)
+        #expect(damaged.log.corruptOffsets == [2..<4])
+        if case .bytes = damaged.read(from: 2) { Issue.record("the damaged batch is served") }
+    }
+
     @Test func aSecondBadSectorInTheFileDoesNotPreventARepair() throws {
         let disk = SimulatedFileSystem()
         let damaged = try LogHarness(disk, "/t-0", configuration: LogConfiguration())
