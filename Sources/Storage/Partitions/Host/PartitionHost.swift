@@ -50,6 +50,7 @@ public final class PartitionHost {
         resources.host.keptStartMoved = { [unowned self] in events?.logStartMoved($0) }
         resources.host.foundDamage = { [unowned self] in events?.foundDamage(in: $0) }
         resources.host.repairChanged = { [unowned self] in roles.repairChanged($0) }
+        resources.host.leaveInSyncReplicas = { [unowned self] in events?.leave([$0.key]) }
         resources.host.directoryFailed = { [unowned self] directory, error in
             resources.disk.fail(directory, with: error)
             peers.sendToOthers { $0.resources.disk.fail(directory, with: error) }

@@ -102,6 +102,8 @@ struct HostActions {
     var foundDamage: (HostedPartition) -> Void = { _ in }
     /// Leaves a partition to other brokers while its log is being repaired, or follows them again.
     var repairChanged: (HostedPartition) -> Void = { _ in }
+    /// Asks the controller to remove this replica from the in-sync replicas.
+    var leaveInSyncReplicas: (HostedPartition) -> Void = { _ in }
     /// Gives a replica the role that the metadata has for it.
     var assignRole: (HostedPartition) -> Void = { _ in }
     /// Begins to move a partition to the log directory of a path.

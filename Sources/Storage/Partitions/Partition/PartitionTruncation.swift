@@ -112,10 +112,27 @@ final class PartitionTruncation {
                 guard isPossible, log.isIdle, hosted.beginning.deletions.isEmpty,
                     hosted.replica.leaderEpoch == leaderEpoch
                 else { return begin() }
+                let sharedEnd = min(offset, hosted.replica.highWatermark)
+                if removedRecords == .keptIfCommitted, cut.end < sharedEnd { fallBehind(by: cut.end..<sharedEnd) }
                 if cut.end < log.localStartOffset { return restart(at: cut.end) }
                 truncate(at: cut)
             }
         }
+    }
+
+    /// Has a follower count as out of sync, since its cut also removes committed offsets that the leader has. Otherwise:
+    ///
+    /// 1. An in-sync follower has damage at the offsets 32 to 95, and truncates an uncommitted batch at offset 96.
+    /// 2. The log ends at offset 32, where its intact batches do. The follower is elected before it has fetched the rest.
+    /// 3. The intact replicas truncate the committed records.
+    private func fallBehind(by offsets: Range<Int64>) {
+        resources.log.warning(
+            "a truncation also removes committed records that the leader has: this replica fetches them again",
+            metadata: metadata(offsets))
+        // The leader may have compacted these offsets, which `MissedDeletions` has to notice.
+        hosted.status.hasBeenInSync = false
+        hosted.status.missedDeletions = .unknown
+        resources.host.leaveInSyncReplicas(hosted)
     }
 
     private func truncate(at cut: LogCut) {
@@ -143,11 +160,11 @@ final class PartitionTruncation {
         }
     }
 
+    /// Logs that the leader lacks the kept records, unless it has them all.
     private func report(_ kept: Range<Int64>) {
         guard removedRecords == .keptIfCommitted else { return }
-        let metadata: LogMetadata = [
-            "directory": "\(log.directory)", "first": .init(kept.lowerBound), "end": .init(kept.upperBound),
-        ]
+        if case .end(let leaderEnd) = target, leaderEnd >= kept.upperBound { return }
+        let metadata = metadata(kept)
         guard kept.lowerBound < hosted.replica.highWatermark else {
             return resources.log.warning(
                 "the leader lacks records that may have been committed: this replica keeps them in files named .cut",
@@ -156,6 +173,10 @@ final class PartitionTruncation {
         resources.log.error(
             "the leader lacks committed records, after an unclean election or with a directory from a backup: this replica keeps them in files named .cut",
             metadata: metadata)
+    }
+
+    private func metadata(_ offsets: Range<Int64>) -> LogMetadata {
+        ["directory": "\(log.directory)", "first": .init(offsets.lowerBound), "end": .init(offsets.upperBound)]
     }
 
     private func restart(at offset: Int64) {

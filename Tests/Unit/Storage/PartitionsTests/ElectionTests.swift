@@ -65,6 +65,26 @@ import Testing
         #expect(try cutFileCount() == (isDoubted ? 2 : 0))
     }
 
+    @Test(arguments: [10..<12, 10..<20] as [Range<Int64>])
+    func aFollowerLeavesTheInSyncReplicasIfItsCutFallsIntoCommittedDamage(damage: Range<Int64>) throws {
+        try elect(2)
+        let outcome: (hasLeft: Bool, end: Int64, hasBeenInSync: Bool) = try host.wait { hosted, reply in
+            var hasLeft = false
+            hosted.resources.host.leaveInSyncReplicas = { _ in hasLeft = true }
+            hosted.status.hasBeenInSync = true
+            hosted.follower.leaderAdvanced(highWatermark: 20, logStartOffset: 0)
+            hosted.runQuery(hosted.log.markDamaged([damage])) { _ in
+                hosted.follower.truncate(to: 20) { _ in
+                    reply((hasLeft, hosted.log.logEndOffset, hosted.status.hasBeenInSync))
+                }
+            }
+        }
+        let reachesCut = damage.upperBound == 20
+        #expect(outcome.end == (reachesCut ? 10 : 20))
+        #expect(outcome.hasLeft == reachesCut)
+        #expect(outcome.hasBeenInSync == !reachesCut)
+    }
+
     @Test(arguments: [5, 40] as [Int64]) func aRestartKeepsCommittedRecordsUnlessTheyAreDeleted(offset: Int64) throws {
         try elect(2)
         let isRestarted: Bool = try host.wait { hosted, reply in
