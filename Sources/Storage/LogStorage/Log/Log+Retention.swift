@@ -36,6 +36,8 @@ public struct SegmentDeletion: Sendable {
     public let segments: [DeletedSegment]
     /// `file.delete.delay.ms`
     public let delayMs: Int64
+    /// The base offsets of the segments whose files have changed since their last sync.
+    let unsyncedSegments: [Int64]
     let snapshots: [Int64]
     /// The state of the producers at the beginning of the first segment that is left; nil if a file has it already.
     let newSnapshot: WaitingSnapshot?
@@ -72,11 +74,9 @@ public struct SegmentDeletion: Sendable {
     }
 
     private func prepare() throws(FileError) {
-        if let emptySegment, let formerActive = segments.last {
-            // As after any roll, the segment is synced before the producer snapshot at its end is written.
-            try syncIfPresent(location.path(formerActive.baseOffset, .log))
-            _ = try location.fileSystem.open(location.path(emptySegment, .log), .readWriteCreate)
-        }
+        // As after any roll, a segment is synced before the producer snapshot at its end is written.
+        for segment in unsyncedSegments { try syncIfPresent(location.path(segment, .log)) }
+        if let emptySegment { _ = try location.fileSystem.open(location.path(emptySegment, .log), .readWriteCreate) }
         try keepProducers()
         // Recovery removes the segments before the marker, so it comes after the files that replace them.
         try location.fileSystem.syncDirectory(location.directory)
@@ -201,13 +201,6 @@ extension Log {
     private func replaceActive(now: WallTime) {
         roll(now: now)
         for index in segments.segments.indices { segments.segments[index].needsSealing = false }
-        // The deletion is not durable at once. If the next sync left out the old active segment:
-        //
-        // 1. A write to it has failed, and was cut off.
-        // 2. A batch in the new segment is synced and acknowledged.
-        // 3. A power loss brings back the old segment, with the remains of the failed write.
-        // 4. Recovery cuts the log there, and the new segment with it.
-        if segments.segments.contains(where: \.isDirty) { syncState.dirty.closedFiles = true }
     }
 
     private func remove(_ deleted: [DeletedSegment], newStart: Int64) -> SegmentDeletion {
@@ -217,6 +210,14 @@ extension Log {
             isRetired || deleted.allSatisfy { min($0.nextOffset, loggedEnd) <= syncedOffset },
             "no segment is deleted while only the write-ahead log has a part of it")
         precondition(deleted.count < segments.segments.count, "a log keeps a segment, whose name is its end")
+        // The deletion is not durable at once. If the next sync left out a deleted segment:
+        //
+        // 1. A write to it has failed, and was cut off.
+        // 2. A batch in the next segment is synced and acknowledged.
+        // 3. A power loss brings back the deleted segment, with the remains of the failed write.
+        // 4. Recovery cuts the log there, and the next segment with it.
+        let unsynced = segments.segments.prefix(deleted.count).filter(\.isDirty).map(\.baseOffset)
+        if !unsynced.isEmpty { syncState.dirty.closedFiles = true }
         segments.segments.removeFirst(deleted.count)
         generation += 1
         localStartOffset = newStart
@@ -227,7 +228,8 @@ extension Log {
         let first = segments.segments[0].baseOffset
         let (newSnapshot, obsolete) = snapshots.segmentsDeleted(before: first)
         return SegmentDeletion(
-            segments: deleted, delayMs: configuration.fileDeleteDelayMs, snapshots: obsolete,
+            segments: deleted, delayMs: configuration.fileDeleteDelayMs, unsyncedSegments: unsynced,
+            snapshots: obsolete,
             newSnapshot: newSnapshot, firstSegment: first, emptySegment: segments.segments[0].exists ? nil : first,
             start: startMarker, location: location)
     }

@@ -17,7 +17,7 @@ struct SyncState {
         var offsetChecksums = false
         /// The log's start has moved since the leader epochs' file was written. That alone makes a sync due.
         var logStart = false
-        /// A file was closed with writes that were not synced: see `LogSync.needsVolumeSync`.
+        /// A file with writes that were not synced was closed, or deleted by retention: see `LogSync.needsVolumeSync`.
         var closedFiles = false
     }
 

@@ -89,18 +89,21 @@ struct ScarcityTests {
         #expect(try harness.offsets() == [0...0, 1...1])
     }
 
-    @Test(arguments: [false, true], UInt64(0)..<20)
-    func aFailedWriteDoesNotComeBackInFrontOfTheNextSegment(restarts: Bool, seed: UInt64) throws {
+    /// Leaves offset 0, and behind it the unsynced removal of a failed write.
+    private func failSecondWrite(isFileClosed: Bool = false) throws {
         harness.configuration.segmentBytes = 16_384
         try harness.reopen()
-        try harness.append(Batch(valueSize: 5_000))
-        // The segment's file is closed after a start.
-        try harness.reopen()
+        try harness.append(Batch(valueSize: 5_000, producer: (1, 0, 0)))
+        if isFileClosed { try harness.reopen() }
         try disk.volume(of: harness.directory).sync()
-
         disk.capacity = 0
-        #expect(throws: FileError.self) { try harness.append(Batch(valueSize: 5_000)) }
+        #expect(throws: FileError.self) { try harness.append(Batch(valueSize: 11_000)) }
         disk.capacity = nil
+    }
+
+    @Test(arguments: [false, true], UInt64(0)..<20)
+    func aFailedWriteDoesNotComeBackInFrontOfTheNextSegment(restarts: Bool, seed: UInt64) throws {
+        try failSecondWrite(isFileClosed: true)
         if restarts { try harness.reopen() }
         try harness.append(Batch(valueSize: 12_000))
         try #require(harness.log.segmentCount == 2)
@@ -108,17 +111,6 @@ struct ScarcityTests {
         var generator = SeededGenerator(seed: seed)
         let recovered = try LogHarness(disk.crash(using: &generator), harness.directory, afterCrashWith: 0)
         #expect(try recovered.offsets() == [0...0, 1...1])
-    }
-
-    /// Leaves offset 0, and behind it the unsynced removal of a failed write.
-    private func failSecondWrite() throws {
-        harness.configuration.segmentBytes = 16_384
-        try harness.reopen()
-        try harness.append(Batch(valueSize: 5_000))
-        try disk.volume(of: harness.directory).sync()
-        disk.capacity = 0
-        #expect(throws: FileError.self) { try harness.append(Batch(valueSize: 11_000)) }
-        disk.capacity = nil
     }
 
     @Test(arguments: UInt64(0)..<20)
@@ -134,6 +126,23 @@ struct ScarcityTests {
         #expect(try recovered.offsets(from: 1) == [1...1])
     }
 
+    @Test(arguments: 0..<12, UInt64(0)..<10)
+    func aFailedWriteIsNotTakenForDamageAfterAnInterruptedDeletion(changes: Int, seed: UInt64) throws {
+        try failSecondWrite()
+        let later = harness.now + .milliseconds(30 * 86_400_000)
+        let deletion = try #require(harness.enforceRetention(now: later, highWatermark: 1))
+        disk.cutPower(afterChanges: changes)
+        try? deletion.rename()
+
+        var generator = SeededGenerator(seed: seed)
+        let crashed = disk.crash(using: &generator)
+        // A torn index makes recovery read the whole segment.
+        try crashed.open("\(harness.directory)/00000000000000000000.index", .replace).writeAll([0], at: 0)
+        let recovered = try LogHarness(crashed, harness.directory, afterCrashWith: 1)
+        #expect(!recovered.events.contains { if case .damaged = $0 { true } else { false } })
+        #expect(recovered.log.logEndOffset == 1)
+    }
+
     @Test(arguments: UInt64(0)..<20)
     func aFailedWriteDoesNotComeBackAfterARollAndARecovery(seed: UInt64) throws {
         try failSecondWrite()
@@ -145,6 +154,29 @@ struct ScarcityTests {
         var generator = SeededGenerator(seed: seed)
         let recovered = try LogHarness(disk.crash(using: &generator), harness.directory, afterCrashWith: 1)
         #expect(try recovered.offsets() == [0...0, 1...1, 2...2])
+    }
+
+    /// While small files wait for space, retention may delete a rolled segment before the sync that seals it.
+    @Test(arguments: [false, true], UInt64(0)..<20)
+    func aFailedWriteDoesNotComeBackWithARolledSegmentThatRetentionWasDeleting(deletes: Bool, seed: UInt64) throws {
+        harness.configuration.segmentBytes = 16_384
+        try harness.reopen()
+        try harness.append(Batch(valueSize: 5_000).bytes, sync: false)
+        try restartWithFullDisk()
+        // This fits into the last page, and opens the segment's file.
+        try harness.append(Batch())
+        try disk.volume(of: harness.directory).sync()
+        #expect(throws: FileError.self) { try harness.append(Batch(valueSize: 10_000)) }
+        disk.capacity = nil
+        try harness.append(Batch(valueSize: 12_000).bytes, sync: false)
+        let later = harness.now + .milliseconds(30 * 86_400_000)
+        if deletes { try #require(harness.enforceRetention(now: later, highWatermark: 2) != nil) }
+        try harness.log.syncDue(now: harness.now)
+        try #require(harness.log.acknowledgeableOffset == 3)
+
+        var generator = SeededGenerator(seed: seed)
+        let recovered = try LogHarness(disk.crash(using: &generator), harness.directory, afterCrashWith: 0)
+        #expect(try recovered.offsets(from: 2) == [2...2])
     }
 
     @Test func noIntactBatchIsCutWithoutACopy() throws {
