@@ -48,7 +48,7 @@ extension LogRecoverer {
         try disk { () throws(FileError) in
             try location.fileSystem.rename(location.path(base, .log), to: try location.unusedCutPath(at: base))
         }
-        try remove(segment: base)
+        try removeIndexes(ofSegment: base)
     }
 
     /// Copies the bytes to be cut off into a file of their own, unless all of them are zero. Returns the name of the

@@ -146,6 +146,7 @@ struct LogRecoverer {
         try openSegments(inventory, start: max(start.offset ?? 0, startMarker.localStartOffset), recoveryPoint: known)
         let expected = expectedStart(start, recoveryPoint: known, inventory)
         try dropEmptySegments(keepingFileAt: expected)
+        sealAllButLastSegment()
         let hasEpochs = try loadEpochs(recoveryEpoch: recoveryEpoch)
         let firstFile = segments[0].baseOffset
         if let expected { try addMissingSegment(at: expected) }
@@ -234,7 +235,12 @@ extension LogRecoverer {
     }
 
     func remove(segment base: Int64) throws(ReadFailure) {
-        for kind in LogFiles.Kind.allCases where kind != .snapshot {
+        try disk { () throws(FileError) in try location.fileSystem.removeIfPresent(location.path(base, .log)) }
+        try removeIndexes(ofSegment: base)
+    }
+
+    func removeIndexes(ofSegment base: Int64) throws(ReadFailure) {
+        for kind in [LogFiles.Kind.offsetIndex, .timeIndex, .transactionIndex] {
             try disk { () throws(FileError) in try location.fileSystem.removeIfPresent(location.path(base, kind)) }
         }
     }
@@ -251,16 +257,22 @@ extension LogRecoverer {
         }
     }
 
-    /// Drops the empty segments in front of others, which a reverted roll or a power loss has left. All remaining
-    /// segments but the last then count as sealed.
+    /// Drops the empty segments in front of others, which a reverted roll or a power loss has left.
     ///
-    /// - Parameter start: where the log is expected to begin. After a crash, only the name of that file may tell it.
+    /// - Parameter start: where the log is expected to begin. After a crash, only the name of the first file may tell it.
     private mutating func dropEmptySegments(keepingFileAt start: Int64?) throws(ReadFailure) {
         for index in segments.indices.dropLast().reversed() where segments[index].isEmpty {
             let dropped = segments.remove(at: index)
-            if dropped.baseOffset != start { try remove(segment: dropped.baseOffset) }
+            if index == 0, dropped.baseOffset == start {
+                try removeIndexes(ofSegment: dropped.baseOffset)
+            } else {
+                try remove(segment: dropped.baseOffset)
+            }
             hasChanged = true
         }
+    }
+
+    private mutating func sealAllButLastSegment() {
         for index in segments.indices.dropLast() {
             segments[index].isSealed = true
             segments[index].nextOffset = segments[index + 1].baseOffset

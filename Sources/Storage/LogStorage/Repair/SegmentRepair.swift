@@ -50,6 +50,8 @@ public struct SegmentRepair: Sendable {
     /// The offset from which batches are needed.
     public private(set) var nextOffset: Int64
     private var fetchedBytes = 0
+    /// Whether the other copy has compacted the last offset of the range away.
+    private var hasClosedGap = false
 
     /// For the damaged range of a log that has this offset; nil if there is none, or its neighbours are not in the file yet.
     public init?(_ log: Log, at offset: Int64) {
@@ -155,8 +157,8 @@ public struct SegmentRepair: Sendable {
         return .complete
     }
 
-    /// Whether the damaged range is empty, or its file was cut inside its first batch. Its size then says nothing of how
-    /// far it was compacted. If the sizes were compared all the same:
+    /// Whether bytes of the damaged range are missing, because its file was cut or a later file is lost. Its size then
+    /// says nothing of how far it was compacted. If the sizes were compared all the same:
     ///
     /// 1. This replica has an aborted record, and its file is cut inside the marker, after 61 bytes.
     /// 2. The other copy has removed the record, and has left only the marker's header, which also has 61 bytes.
@@ -164,12 +166,17 @@ public struct SegmentRepair: Sendable {
     private func hasLostBytes() throws(FileError) -> Bool {
         let positions = damage.positions
         if positions.isEmpty { return true }
-        guard end.position == knownSize, let file = try openOld(end.segment, toRead: positions) else { return false }
-        var window = FileWindow(file, end: knownSize, size: BatchWalker.contentWindow)
-        let bytes = try window.load(RecordBatchHeader.size, at: positions.lowerBound)
-        guard let header = RecordBatchHeader(plausible: bytes), header.totalSize > positions.count else { return false }
-        // If the checksum fits the rest of the file, only the batch's length is damaged.
-        return (try? window.checksum(ofBatchAt: positions, mode: .blocking)) != header.checksum
+        guard end.position == knownSize else { return false }
+        // A segment ends with a batch, so this log had one more than the copy of the same size.
+        if hasClosedGap { return true }
+        guard let file = try openOld(end.segment, toRead: positions) else { return false }
+        do {
+            return try BatchSearch.isCutShort(in: file, at: positions.lowerBound, to: knownSize)
+        } catch .file(let error) {
+            throw error
+        } catch {
+            preconditionFailure("a blocking read of one batch fails only with its file")
+        }
     }
 
     private mutating func appendFittingBatches(of records: UnsafeRawBufferPointer) throws(FileError) {
@@ -213,6 +220,7 @@ public struct SegmentRepair: Sendable {
         let batch = MutableBuffer(uninitializedCount: header.totalSize)
         header.store(in: batch.bytes)
         try append(UnsafeRawBufferPointer(batch.bytes), header, to: &file)
+        hasClosedGap = true
     }
 
     /// - Parameter file: that of the last new segment, if it is open.

@@ -121,6 +121,14 @@ extension BatchSearch {
         return header
     }
 
+    /// Whether the file was cut inside the batch at `position`, behind its header.
+    static func isCutShort(in file: any File, at position: Int64, to end: Int64) throws(ReadFailure) -> Bool {
+        guard let header = try header(in: file, at: position, to: end) else { return false }
+        guard Int64(header.totalSize) > end - position else { return false }
+        // If the checksum fits the rest of the file, only the batch's length is damaged.
+        return try checksum(in: file, ofBatchAt: position..<end) != header.checksum
+    }
+
     private static func isWhole(
         _ header: RecordBatchHeader, in file: any File, at position: Int64, to end: Int64
     ) throws(ReadFailure) -> Bool {

@@ -79,6 +79,25 @@ import Testing
         #expect(recovered.log.logStartOffset == 0 && recovered.log.logEndOffset == 0)
     }
 
+    @Test(arguments: [false, true])
+    func anEmptiedSegmentAtTheStartLeavesNoAbortedTransaction(isEarlierSegmentDeleted: Bool) throws {
+        try damaged.append(Batch(valueSize: 3_000))
+        try damaged.append(Batch(valueSize: 3_000, producer: (7, 0, 0), isTransactional: true).bytes, sync: false)
+        let abort = EndTransactionMarker(.abort, coordinatorEpoch: 0)
+            .batch(producerId: 7, producerEpoch: 0, timestamp: damaged.now.timestamp)
+        try damaged.append(abort.all.bytes, origin: .coordinator, sync: false)
+        try damaged.append(Batch(valueSize: 3_000).bytes, sync: false)
+        try damaged.replace("00000000000000000001.log", with: [])
+        if isEarlierSegmentDeleted { _ = try lose(segments: 0..<1) }
+        try damaged.reopen(cleanly: false, recoveryPoint: 1, logStartOffset: 1)
+        try #require(damaged.log.logEndOffset == 1)
+
+        try damaged.append(Batch(valueSize: 3_000, producer: (7, 1, 0), isTransactional: true))
+        try damaged.end(.commit, 7, epoch: 1)
+        try damaged.reopen(logStartOffset: 1)
+        #expect(damaged.log.abortedTransactions(from: 1, to: .max).isEmpty)
+    }
+
     @Test func deletedSegmentsAreNoDamageBesideAnOldCheckpoint() throws {
         try fill()
         damaged.log.deleteRecords(before: 51)
@@ -278,6 +297,34 @@ import Testing
 
         try damaged.repair(from: good)
         #expect(try damaged.table() == (isCopyEmpty ? [:] : ["other": "1"]))
+    }
+
+    @Test func aLostSegmentBehindADamagedBatchLosesNoTombstone() throws {
+        try onBoth { harness in
+            harness.configuration.cleanupPolicy = .compact
+            harness.configuration.deleteRetentionMs = 0
+            harness.log.configure(harness.configuration)
+            try harness.append([Keyed("deleted", "1")])
+            try harness.append([Keyed("kept", String(repeating: "v", count: 2_500))])
+            try harness.append([Keyed("filler", String(repeating: "f", count: 2_000))])
+            try harness.append([Keyed("deleted", nil)])
+            try harness.roll()
+        }
+        for _ in 0..<3 {
+            try onBoth { try $0.roll() }
+            good.now.timestamp += 1_000
+            try good.compact()
+        }
+        let lost = try lose(segments: 1..<2)
+        var bytes = try damaged.content(firstLog)
+        bytes[bytes.count - 10] ^= 1
+        try damaged.replace(firstLog, with: bytes)
+        try damaged.reopen()
+        try #require(damaged.log.corruptOffsets == [1..<lost.upperBound])
+
+        try damaged.repair(from: good)
+        let keys = try damaged.table().keys.sorted()
+        #expect(keys == ["kept"])
     }
 
     @Test func aDamagedLengthAtTheEndOfACompactedSegmentIsRepairedAlone() throws {
