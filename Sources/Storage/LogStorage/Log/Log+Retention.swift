@@ -229,9 +229,8 @@ extension Log {
         let (newSnapshot, obsolete) = snapshots.segmentsDeleted(before: first)
         return SegmentDeletion(
             segments: deleted, delayMs: configuration.fileDeleteDelayMs, unsyncedSegments: unsynced,
-            snapshots: obsolete,
-            newSnapshot: newSnapshot, firstSegment: first, emptySegment: segments.segments[0].exists ? nil : first,
-            start: startMarker, location: location)
+            snapshots: obsolete, newSnapshot: newSnapshot, firstSegment: first,
+            emptySegment: segments.segments[0].exists ? nil : first, start: startMarker, location: location)
     }
 
     /// Moves the log's start up to `offset`, which must not lie above the high watermark. Segments that lie wholly

@@ -33,9 +33,7 @@ extension Log {
         epochs.truncate(from: cut.end)
         return LogTruncation(
             change: .cut(cut, of: segments, offsetChecksums: offsetChecksumFile), location: location,
-            configuration: configuration,
-            recoveryPoint: recoveryPoint,
-            logStartOffset: localStartOffset, now: now)
+            configuration: configuration, recoveryPoint: recoveryPoint, logStartOffset: localStartOffset, now: now)
     }
 
     /// Removes everything from the log, which then begins and ends at `offset`; otherwise as `beginTruncation`.

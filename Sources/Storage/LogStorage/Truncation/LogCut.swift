@@ -3,8 +3,8 @@ import MartletRecords
 
 /// The place between two batches at which a log is cut.
 public struct LogCut: Sendable, Equatable {
-    /// The end of the log after the cut. It is lower than the offset that was requested where that lies inside a batch,
-    /// since batches stay whole, in a gap between two, or in a damaged range or at its end.
+    /// The end of the log after the cut. It is lower than the requested offset if that lies inside a batch, since batches
+    /// stay whole. It is also lower if a gap or a damaged range precedes that offset.
     public let end: Int64
     /// The base offset of the segment that will be the last one.
     let segment: Int64

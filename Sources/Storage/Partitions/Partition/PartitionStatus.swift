@@ -16,7 +16,7 @@ struct PartitionStatus {
     var mirrorFence: MirrorWriteFence?
     /// Whether the log is being emptied because it may have missed deletions. It follows no leader meanwhile.
     var isBeingEmptied = false
-    /// Whether the replica has been in sync under a leader since its log was opened.
+    /// Whether the replica has been in sync under a leader since its log was opened, or last lost committed records.
     var hasBeenInSync = false
     var missedDeletions = MissedDeletions.State.unknown
     /// Whether an elected leader is truncating a damaged end. It has no role meanwhile.
