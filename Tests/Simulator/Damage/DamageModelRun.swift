@@ -200,6 +200,7 @@ extension DamageModelRun {
             throw ModelFailure("repair: broker \(victim.id) has truncated intact records: \(path)")
         }
         site.excuse(nil)
+        if ending == .keepsRunning { try outlastVerificationOfDeletedRecords() }
         try site.compareReplicas(with: history)
         if ending == .keepsRunning {
             // Some files are read only at a start.
@@ -208,6 +209,13 @@ extension DamageModelRun {
             try site.compareReplicas(with: history)
         }
         if scenario.delaysCompaction { try set(Self.compactionLag, to: nil, of: .broker(victim.node.rawValue)) }
+    }
+
+    /// No repair is awaited for a deleted batch. But damage can make it claim later offsets, and a running broker then
+    /// sends it for as long as it counts as verified.
+    private func outlastVerificationOfDeletedRecords() throws {
+        let hasDeletedRecords = history.change { $0.deletions.values.contains { $0.allowedStart > 0 } }
+        if hasDeletedRecords { try driver.pass(.seconds(60)) }
     }
 
     /// Leaves versions of the disk from this run of its broker or an earlier one, and ends with all replicas in sync.
