@@ -47,7 +47,9 @@ public final class ReplicaRoles {
         if hosted.status.isRecovering { assignment.role = .none }
         recovering[hosted.key] = hosted.status.isRecovering ? hosted : nil
         let change = hosted.apply(assignment)
-        if assignment.role != .none, assignment.inSyncReplicas.contains(hosted.replica.node) {
+        if !assignment.inSyncReplicas.contains(hosted.replica.node) {
+            hosted.status.isLeavingInSyncReplicas = false
+        } else if assignment.role != .none, !hosted.status.isLeavingInSyncReplicas {
             hosted.status.hasBeenInSync = true
         }
         watchFollowers(of: hosted)
@@ -112,7 +114,7 @@ public final class ReplicaRoles {
     /// A log is recovered after its repair, which may take long: meanwhile others lead, and do not wait for this
     /// replica.
     func repairChanged(_ hosted: HostedPartition) {
-        if hosted.status.repair == .replacing { events?.leave([hosted.key]) }
+        if hosted.status.repair == .replacing { resources.host.leaveInSyncReplicas(hosted) }
         if !hosted.replica.isLeader { follow(hosted) }
     }
 

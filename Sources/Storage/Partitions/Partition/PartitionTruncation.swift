@@ -3,6 +3,7 @@ import MartletDiskScheduler
 import MartletFiles
 import MartletLogStorage
 import MartletLogging
+import MartletMetadata
 import MartletReplication
 import MartletRuntime
 
@@ -113,7 +114,9 @@ final class PartitionTruncation {
                     hosted.replica.leaderEpoch == leaderEpoch
                 else { return begin() }
                 let sharedEnd = min(offset, hosted.replica.highWatermark)
-                if removedRecords == .keptIfCommitted, cut.end < sharedEnd { fallBehind(by: cut.end..<sharedEnd) }
+                if removedRecords == .keptIfCommitted, cut.end < sharedEnd {
+                    leaveInSyncReplicas(lacking: cut.end..<sharedEnd)
+                }
                 if cut.end < log.localStartOffset { return restart(at: cut.end) }
                 truncate(at: cut)
             }
@@ -125,13 +128,15 @@ final class PartitionTruncation {
     /// 1. An in-sync follower has damage at the offsets 32 to 95, and truncates an uncommitted batch at offset 96.
     /// 2. The log ends at offset 32, where its intact batches do. The follower is elected before it has fetched the rest.
     /// 3. The intact replicas truncate the committed records.
-    private func fallBehind(by offsets: Range<Int64>) {
+    private func leaveInSyncReplicas(lacking offsets: Range<Int64>) {
         resources.log.warning(
             "a truncation also removes committed records that the leader has: this replica fetches them again",
             metadata: metadata(offsets))
         // The leader may have compacted these offsets, which `MissedDeletions` has to notice.
         hosted.status.hasBeenInSync = false
         hosted.status.missedDeletions = .unknown
+        let inSyncReplicas = resources.image.topics[hosted.key]?.inSyncReplicas ?? []
+        hosted.status.isLeavingInSyncReplicas = inSyncReplicas.contains(hosted.replica.node)
         resources.host.leaveInSyncReplicas(hosted)
     }
 

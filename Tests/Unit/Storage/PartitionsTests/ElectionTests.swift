@@ -22,9 +22,12 @@ import Testing
         #expect(isFilled)
     }
 
-    private func elect(_ leader: NodeID, startOffset: Int64 = 0, doubted: [NodeID] = []) throws {
+    private func elect(_ leader: NodeID, startOffset: Int64 = 0, doubted: [NodeID] = [], inSyncFollowers: [NodeID] = [])
+        throws
+    {
         var state = PartitionState(
-            replicas: [2, 1], directories: [.zero, .zero], inSyncReplicas: [leader], leader: leader, leaderEpoch: 2)
+            replicas: [2, 1], directories: [.zero, .zero], inSyncReplicas: [leader] + inSyncFollowers, leader: leader,
+            leaderEpoch: 2)
         state.election = ElectionResult(
             kind: .clean, leaderEpoch: 2, startOffset: startOffset, doubtedReplicas: doubted)
         let registration = BrokerRegistrationRecord(
@@ -67,14 +70,15 @@ import Testing
 
     @Test(arguments: [10..<12, 10..<20] as [Range<Int64>])
     func aFollowerLeavesTheInSyncReplicasIfItsCutFallsIntoCommittedDamage(damage: Range<Int64>) throws {
-        try elect(2)
+        try elect(2, inSyncFollowers: [1])
         let outcome: (hasLeft: Bool, end: Int64, hasBeenInSync: Bool) = try host.wait { hosted, reply in
             var hasLeft = false
             hosted.resources.host.leaveInSyncReplicas = { _ in hasLeft = true }
-            hosted.status.hasBeenInSync = true
             hosted.follower.leaderAdvanced(highWatermark: 20, logStartOffset: 0)
             hosted.runQuery(hosted.log.markDamaged([damage])) { _ in
                 hosted.follower.truncate(to: 20) { _ in
+                    // Metadata arrives that still lists the follower as in sync.
+                    hosted.resources.host.assignRole(hosted)
                     reply((hasLeft, hosted.log.logEndOffset, hosted.status.hasBeenInSync))
                 }
             }
@@ -83,6 +87,12 @@ import Testing
         #expect(outcome.end == (reachesCut ? 10 : 20))
         #expect(outcome.hasLeft == reachesCut)
         #expect(outcome.hasBeenInSync == !reachesCut)
+
+        // The follower is removed from the in-sync replicas, and joins them again.
+        try elect(2)
+        try elect(2, inSyncFollowers: [1])
+        let hasRejoined: Bool = try host.wait { hosted, reply in reply(hosted.status.hasBeenInSync) }
+        #expect(hasRejoined)
     }
 
     @Test(arguments: [5, 40] as [Int64]) func aRestartKeepsCommittedRecordsUnlessTheyAreDeleted(offset: Int64) throws {
