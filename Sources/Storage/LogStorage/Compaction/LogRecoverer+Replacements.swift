@@ -52,7 +52,7 @@ extension LogRecoverer {
         try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
         try nameSwapped(base, .log)
         try disk { () throws(FileError) in try location.fileSystem.syncDirectory(location.directory) }
-        for kind in [LogFiles.Kind.offsetIndex, .timeIndex, .transactionIndex] { try nameSwapped(base, kind) }
+        for kind in LogFiles.Kind.indexes { try nameSwapped(base, kind) }
     }
 
     /// The end of the replaced segments: the end of the replacement's last batch, which is the base offset of the next

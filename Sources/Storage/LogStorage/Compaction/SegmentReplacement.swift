@@ -16,8 +16,7 @@ public struct SegmentReplacement: Sendable {
     public var size: Int64 { segment.size }
 
     private var indexes: [LogFiles.Kind] {
-        segment.abortedTransactions.isEmpty
-            ? [.offsetIndex, .timeIndex] : [.offsetIndex, .timeIndex, .transactionIndex]
+        segment.abortedTransactions.isEmpty ? [.offsetIndex, .timeIndex] : LogFiles.Kind.indexes
     }
 
     /// Gives the files their `.swap` names, the log file last, and makes each name durable in turn: once the log file
@@ -55,7 +54,7 @@ public struct SegmentReplacement: Sendable {
     /// Removes the files of a replacement that did not take place. The log file goes last and durably: while its
     /// `.cleaned` name exists, recovery does not use indexes named `.swap`.
     static func remove(_ base: Int64, _ location: LogLocation) throws(FileError) {
-        for kind in [LogFiles.Kind.offsetIndex, .timeIndex, .transactionIndex] {
+        for kind in LogFiles.Kind.indexes {
             try location.fileSystem.removeIfPresent(location.path(base, kind, LogFiles.swapSuffix))
             try location.fileSystem.removeIfPresent(location.path(base, kind, LogFiles.cleanedSuffix))
         }

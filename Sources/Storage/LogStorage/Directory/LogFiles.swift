@@ -9,6 +9,9 @@ enum LogFiles {
         case timeIndex = "timeindex"
         case transactionIndex = "txnindex"
         case snapshot
+
+        /// The kinds of a segment's indexes.
+        static let indexes: [Kind] = [.offsetIndex, .timeIndex, .transactionIndex]
     }
 
     static let leaderEpochCheckpoint = "leader-epoch-checkpoint"

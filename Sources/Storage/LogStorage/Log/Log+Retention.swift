@@ -129,7 +129,7 @@ public struct SegmentDeletion: Sendable {
     }
 
     private func paths(of segment: DeletedSegment) -> [String] {
-        [LogFiles.Kind.log, .offsetIndex, .timeIndex, .transactionIndex].map { location.path(segment.baseOffset, $0) }
+        ([.log] + LogFiles.Kind.indexes).map { location.path(segment.baseOffset, $0) }
     }
 
     private var snapshotPaths: [String] { snapshots.map { location.path($0, .snapshot) } }

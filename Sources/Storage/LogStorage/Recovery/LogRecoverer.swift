@@ -240,7 +240,7 @@ extension LogRecoverer {
     }
 
     func removeIndexes(ofSegment base: Int64) throws(ReadFailure) {
-        for kind in [LogFiles.Kind.offsetIndex, .timeIndex, .transactionIndex] {
+        for kind in LogFiles.Kind.indexes {
             try disk { () throws(FileError) in try location.fileSystem.removeIfPresent(location.path(base, kind)) }
         }
     }

@@ -167,7 +167,8 @@ public struct SegmentRepair: Sendable {
         let positions = damage.positions
         if positions.isEmpty { return true }
         guard end.position == knownSize else { return false }
-        // A segment ends with a batch, so this log had one more than the copy of the same size.
+        // A segment ends with a batch, so this log had one at the range's last offset. The other copy lacks that batch and
+        // still has as many bytes, so this log must have lost a file.
         if hasClosedGap { return true }
         guard let file = try openOld(end.segment, toRead: positions) else { return false }
         do {
@@ -175,7 +176,7 @@ public struct SegmentRepair: Sendable {
         } catch .file(let error) {
             throw error
         } catch {
-            preconditionFailure("a blocking read of one batch fails only with its file")
+            throw location.unreadable
         }
     }
 

@@ -43,7 +43,7 @@ struct SegmentSwap: Sendable {
             }
         }
         for base in segments where offsets.contains(base) {
-            for index in [LogFiles.Kind.offsetIndex, .timeIndex, .transactionIndex] {
+            for index in LogFiles.Kind.indexes {
                 try fileSystem.removeIfPresent(location.path(base, index))
             }
             if !newSegments.contains(base) { try fileSystem.removeIfPresent(location.path(base, .log)) }

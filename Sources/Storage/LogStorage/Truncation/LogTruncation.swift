@@ -50,37 +50,24 @@ public struct LogTruncation: Sendable {
             } catch {
                 throw location.unreadable
             }
-            return try recover(keepingDamageOf: segments, outside: cut.end..<Int64.max)
+            var recovered = try recover()
+            recovered.keepDamage(of: segments, outside: cut.end..<Int64.max)
+            return recovered
         case .repair(let files):
             try files.perform()
-            return try recover(keepingDamageOf: files.segments, outside: files.replacedOffsets)
+            var recovered = try recover()
+            recovered.keepDamage(of: files.segments, outside: files.replacedOffsets)
+            return recovered
         case .restart(let restart):
             try restart.perform()
             return RecoveredLog(after: restart, configuration, now: now)
         }
     }
 
-    /// Recovers the log, and adds the damaged ranges that are still at their places. Recovery compares few checksums, and
-    /// would not find them again.
-    private func recover(keepingDamageOf old: SegmentSet, outside changed: Range<Int64>) throws(FileError)
-        -> RecoveredLog
-    {
-        var recovered = try LogRecovery.recover(
+    private func recover() throws(FileError) -> RecoveredLog {
+        try LogRecovery.recover(
             directory: location.directory, fileSystem: location.fileSystem, configuration: configuration,
             wasCleanShutdown: false, recoveryPoint: recoveryPoint, logStartOffset: logStartOffset, now: now)
-        for segment in old.segments {
-            guard let index = recovered.segments.index(of: segment.baseOffset) else { continue }
-            let size = recovered.segments.segments[index].writtenSize
-            for range in segment.damage where !range.positions.isEmpty && !range.offsets.isEmpty {
-                let isBefore = range.offsets.upperBound <= changed.lowerBound
-                let isAfter = range.offsets.lowerBound >= changed.upperBound
-                guard isBefore || isAfter && size == segment.writtenSize, range.positions.upperBound <= size else {
-                    continue
-                }
-                recovered.segments.segments[index].recordUnlessKnown(range)
-            }
-        }
-        return recovered
     }
 
     /// Removes the later segments, the newest first, so that a crash leaves no hole, and then the end of the last one.
@@ -112,6 +99,22 @@ public struct LogTruncation: Sendable {
 }
 
 extension RecoveredLog {
+    /// Adds the damaged ranges that are still at their places after a change of the files. Recovery compares few checksums,
+    /// and would not find them again.
+    fileprivate mutating func keepDamage(of old: SegmentSet, outside changed: Range<Int64>) {
+        for segment in old.segments {
+            guard let index = segments.index(of: segment.baseOffset) else { continue }
+            let size = segments.segments[index].writtenSize
+            for range in segment.damage where !range.positions.isEmpty && !range.offsets.isEmpty {
+                guard range.positions.upperBound <= size else { continue }
+                let isBefore = range.offsets.upperBound <= changed.lowerBound
+                let isAfter = range.offsets.lowerBound >= changed.upperBound
+                let isUnmovedAfter = isAfter && size == segment.writtenSize
+                if isBefore || isUnmovedAfter { segments.segments[index].recordUnlessKnown(range) }
+            }
+        }
+    }
+
     /// A log without records on the disk.
     init(after restart: LogRestart, _ configuration: LogConfiguration, now: WallTime) {
         let offset = restart.offset

@@ -94,6 +94,7 @@ struct ScarcityTests {
         harness.configuration.segmentBytes = 16_384
         try harness.reopen()
         try harness.append(Batch(valueSize: 5_000, producer: (1, 0, 0)))
+        // After a start, the segment's file is not open yet.
         if isFileClosed { try harness.reopen() }
         try disk.volume(of: harness.directory).sync()
         disk.capacity = 0
