@@ -76,7 +76,9 @@ extension TopicAdmin {
         }
         let first = moves[0].partition
         client.change(request, to: .leader(first), subject: first.topic, doing: "trimming topic \(first.topic)") {
-            let code = $0.topics.flatMap(\.partitions).first { $0.errorCode != .none }?.errorCode ?? .none
+            let results = $0.topics.flatMap(\.partitions)
+            guard results.count == moves.count else { return nil }
+            let code = results.first { $0.errorCode != .none }?.errorCode ?? .none
             let isCompacted = code == ErrorCode.policyViolation
             return ChangeResult(code, isCompacted ? "its cleanup.policy does not include delete" : nil)
         } completion: {
