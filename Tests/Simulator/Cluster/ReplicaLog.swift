@@ -21,13 +21,16 @@ struct ReplicaLog {
     /// nil for a log without segments.
     let firstSegmentOffset: Int64?
 
-    /// The offset after the last batch of the last segment.
-    private var endOffset: Int64 = 0
+    /// The offsets of each batch, in the order of the files.
+    private var batchOffsets: [Range<Int64>] = []
 
-    /// All that the batches span, in any order. No checksum covers a base offset, so damage can move a batch beyond the
-    /// log's end. Such a batch is left out.
-    var offsets: [Int64] {
-        batches.values.flatMap { $0.header.baseOffset..<$0.header.nextOffset }.filter { $0 < endOffset }
+    /// The offsets that the batches span, from the batch that has the log's start.
+    ///
+    /// The deleted batches before it are known by their place in the files. No checksum covers a base offset, so damage can
+    /// make one of them claim later offsets.
+    func offsets(fromBatchAt startOffset: Int64) -> [Int64] {
+        let first = batchOffsets.lastIndex { $0.lowerBound <= startOffset } ?? 0
+        return Array(batchOffsets[first...].joined())
     }
 
     /// - Parameter skipsDamage: whether bytes that are no intact batch are passed over. Otherwise they are a failure.
@@ -43,7 +46,7 @@ struct ReplicaLog {
                 }
                 guard let batch = try Self.firstBatch(of: rest) else { break }
                 batches[batch.header.baseOffset] = batch
-                endOffset = batch.header.nextOffset
+                batchOffsets.append(batch.header.baseOffset..<batch.header.nextOffset)
                 rest.removeFirst(batch.bytes.count)
             }
         }

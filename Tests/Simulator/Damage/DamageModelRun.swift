@@ -8,6 +8,7 @@ import MartletLogStorage
 import MartletModelSupport
 import MartletObjectStorage
 import MartletRuntime
+import MartletSimulatedDisk
 
 /// Three brokers with busy writers. Each life damages one copy: a broker's disk, or the bucket.
 ///
@@ -200,7 +201,7 @@ extension DamageModelRun {
             throw ModelFailure("repair: broker \(victim.id) has truncated intact records: \(path)")
         }
         site.excuse(nil)
-        if ending == .keepsRunning { try outlastVerificationOfDeletedRecords() }
+        if ending == .keepsRunning { try outlastVerificationOfDeletedRecords(on: victim) }
         try site.compareReplicas(with: history)
         if ending == .keepsRunning {
             // Some files are read only at a start.
@@ -213,9 +214,10 @@ extension DamageModelRun {
 
     /// No repair is awaited for a deleted batch. But damage can make it claim later offsets, and a running broker then
     /// sends it for as long as it counts as verified.
-    private func outlastVerificationOfDeletedRecords() throws {
-        let hasDeletedRecords = history.change { $0.deletions.values.contains { $0.allowedStart > 0 } }
-        if hasDeletedRecords { try driver.pass(.seconds(60)) }
+    private func outlastVerificationOfDeletedRecords(on victim: ClusterMember) throws {
+        let trimmed = history.change { $0.deletions.filter { $0.value.allowedStart > 0 }.keys.sorted() }
+        let hasDamageLeft = try trimmed.contains { try damageInSegments(of: $0, on: victim) != nil }
+        if hasDamageLeft { try driver.pass(.seconds(60)) }
     }
 
     /// Leaves versions of the disk from this run of its broker or an earlier one, and ends with all replicas in sync.
@@ -341,6 +343,14 @@ extension DamageModelRun {
         driver.note("all disks are whole")
     }
 
+    /// Describes the first damage in the `.log` files of a replica; nil if it has none, or the broker has no such replica.
+    private func damageInSegments(of partition: TopicPartition, on member: ClusterMember) throws -> String? {
+        let directory = "\(ClusterMember.directory)/\(partition)"
+        guard try member.disk.status(directory) != nil else { return nil }
+        let found = try LogVerifier(member.disk).verify(partition: directory).damage
+        return found.first { $0.path.hasSuffix(".log") }.map { "\($0)" }
+    }
+
     private func checkFiles(of partition: TopicPartition, on members: [ClusterMember]) throws {
         let directory = "\(ClusterMember.directory)/\(partition)"
         let logs = try members.map { member in
@@ -352,18 +362,18 @@ extension DamageModelRun {
         let start = history.change { $0.deletions[partition]?.allowedStart ?? 0 }
         let lasting = history.change { $0.lastingOffsets(of: partition, isCompacted: site.isCompacted(partition)) }
         // Without compaction, a replica also needs the markers and the aborted records that any other has.
-        let needed = site.isCompacted(partition) ? lasting : lasting + logs.flatMap(\.offsets)
+        let needed = site.isCompacted(partition) ? lasting : lasting + logs.flatMap { $0.offsets(fromBatchAt: start) }
         let isTiered = tiering != nil && partition.topic == site.topics.retained
         for (member, log) in zip(members, logs) {
             let place = "\(partition) on the disk of broker \(member.id)"
             let first = isTiered ? max(start, log.firstSegmentOffset ?? 0) : start
-            if let offset = Set(needed).subtracting(log.offsets).filter({ $0 >= first }).min() {
+            let missing = Set(needed).subtracting(log.offsets(fromBatchAt: start))
+            if let offset = missing.filter({ $0 >= first }).min() {
                 throw NotYet("\(place) lacks offset \(offset)")
             }
             // Damage among deleted records may stay.
             guard start == 0 else { continue }
-            let found = try LogVerifier(member.disk).verify(partition: directory).damage
-            if let damage = found.first(where: { $0.path.hasSuffix(".log") }) { throw NotYet("\(place): \(damage)") }
+            if let damage = try damageInSegments(of: partition, on: member) { throw NotYet("\(place): \(damage)") }
             if !site.isCompacted(partition), let offset = log.difference(from: logs[0]) {
                 throw NotYet("\(place) differs from broker \(members[0].id) at offset \(offset)")
             }
