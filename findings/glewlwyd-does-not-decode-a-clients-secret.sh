@@ -21,6 +21,7 @@ import json
 import pathlib
 import socket
 import subprocess
+import time
 import urllib.error
 import urllib.parse
 import urllib.request
@@ -48,6 +49,11 @@ pathlib.Path("glewlwyd.conf").write_text(f"""
 opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor())
 
 
+def is_listening():
+    with socket.socket() as client:
+        return client.connect_ex(("127.0.0.1", port)) == 0
+
+
 def post(path, body):
     opener.open(urllib.request.Request(f"{url}/api{path}", json.dumps(body).encode(), {"Content-Type": "application/json"}))
 
@@ -61,9 +67,11 @@ def refusal(secret):
         return f"{error.code} {json.load(error)['error']}"
 
 
-server = subprocess.Popen(["glewlwyd", "--config-file", "glewlwyd.conf"], stdout=subprocess.PIPE, text=True)
+server = subprocess.Popen(["glewlwyd", "--config-file", "glewlwyd.conf"], stdout=subprocess.DEVNULL)
 try:
-    next(line for line in server.stdout if "Glewlwyd started" in line)
+    # Glewlwyd logs that it has started before it listens.
+    while server.poll() is None and not is_listening():
+        time.sleep(0.05)
     post("/auth/", {"username": "admin", "password": "password"})
     parameters = {"iss": url, "jwt-type": "sha", "jwt-key-size": "256", "key": "k" * 32, "auth-type-code-enabled": True}
     post("/mod/plugin/", {"module": "oidc", "name": "oidc", "display_name": "oidc", "parameters": parameters})

@@ -4,7 +4,6 @@ import hashlib
 import io
 import json
 import os
-import socket
 import sys
 import tarfile
 import zipfile
@@ -16,17 +15,12 @@ from containers import run
 from testkit.certificates import Identity
 from testkit.paths import ROOT
 from testkit.programs import Program
-from testkit.reserved_ports import reserve_port
+from testkit.reserved_ports import is_listening, reserve_port
 from testkit.waiting import wait_until
 
 TOOLS = ROOT / ".build/publishing/bin"
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 USER, PASSWORD = "publisher", "a password: with a colon"
-
-
-def is_listening(port):
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
 class Registries:

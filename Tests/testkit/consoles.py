@@ -8,7 +8,6 @@ import copy
 import json
 import re
 import shlex
-import socket
 import subprocess
 from urllib.parse import quote, urlencode
 
@@ -16,7 +15,7 @@ from testkit import clusters, sasl
 from testkit.certificates import Identity
 from testkit.paths import BINARY, ROOT
 from testkit.programs import Program, need_program
-from testkit.reserved_ports import reserve_port
+from testkit.reserved_ports import is_listening, reserve_port
 from testkit.secured import AUTHORIZER, Secured, output, password_of, trusting
 from testkit.waiting import wait_until
 
@@ -140,13 +139,12 @@ def behind_nginx(site, directory, port=None, locations=""):
             }}
         }}""")
 
-    def is_listening():
+    def is_ready():
         assert not nginx.ended, nginx.lines
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", port)) == 0
+        return is_listening(port)
 
     with Program(need_program("/usr/sbin/nginx"), "-p", directory, "-c", "nginx.conf", "-e", "stderr") as nginx:
-        wait_until(is_listening)
+        wait_until(is_ready)
         proxied = copy.copy(site)
         proxied.url = f"https://127.0.0.1:{port}/kafka"
         yield proxied

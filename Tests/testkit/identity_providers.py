@@ -18,8 +18,9 @@ from cryptography.hazmat.primitives import serialization
 
 from testkit import sasl
 from testkit.programs import Program, need_program
-from testkit.reserved_ports import reserve_port
+from testkit.reserved_ports import is_listening, reserve_port
 from testkit.secured import password_of
+from testkit.waiting import wait_until
 
 CLIENT_ID = "console"
 # Glewlwyd takes no other characters: findings/glewlwyd-does-not-decode-a-clients-secret.sh.
@@ -157,7 +158,8 @@ def glewlwyd(directory, console_url):
     """)
     with Program(program, "--config-file", directory / "glewlwyd.conf") as server:
         try:
-            server.wait_for("Glewlwyd started")
+            # Glewlwyd logs that it has started before it listens.
+            wait_until(lambda: is_listening(port), what="the port of Glewlwyd")
             provider.configure(console_url)
             yield provider
         finally:

@@ -4,7 +4,6 @@ import contextlib
 import os
 import shutil
 import signal
-import socket
 import subprocess
 from pathlib import Path
 from unittest import mock
@@ -14,7 +13,7 @@ import pytest
 
 from testkit import sasl
 from testkit.clocks import shifted_clock
-from testkit.reserved_ports import reserve_port
+from testkit.reserved_ports import is_listening, reserve_port
 from testkit.waiting import wait_until
 
 REALM = "SHOP.TEST"
@@ -82,7 +81,7 @@ class KDC:
             )
             stack.callback(self.process.wait, 30)
             stack.callback(self.process.kill)
-            wait_until(self.is_listening, what="the KDC's port")
+            wait_until(lambda: is_listening(self.port), what="the KDC's port")
             self.stack = stack.pop_all()
         return self
 
@@ -91,10 +90,6 @@ class KDC:
 
     def clock_variables(self):
         return shifted_clock(self.clock) if self.clock else {}
-
-    def is_listening(self):
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.port)) == 0
 
     @staticmethod
     def run(program, *arguments):

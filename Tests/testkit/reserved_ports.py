@@ -37,6 +37,12 @@ def reserve_port_range(count):
     raise OSError(f"no {count} consecutive ports are free")
 
 
+def is_listening(port):
+    """Whether a server accepts connections on this port of 127.0.0.1."""
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
 def release_ports():
     while _held:
         _held.pop().close()
