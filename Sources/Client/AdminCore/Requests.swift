@@ -61,6 +61,18 @@ package struct ChangeResult {
         self.errorCode = errorCode
         self.errorMessage = errorMessage
     }
+
+    /// Combines the rows of a response into the first error, or else into a success.
+    ///
+    /// - Returns: nil if no row has an error and their number is wrong. A missing row does not mean that a change was made.
+    package init?(combining rows: [ChangeResult], expectedCount: Int) {
+        if let failed = rows.first(where: { $0.errorCode != .none }) {
+            self = failed
+            return
+        }
+        guard rows.count == expectedCount else { return nil }
+        self.init(.none, nil)
+    }
 }
 
 extension Client {

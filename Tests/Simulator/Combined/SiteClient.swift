@@ -69,12 +69,18 @@ final class SiteClient {
     /// - Throws: `NotYet` if the call fails. It may have had its effect all the same.
     @discardableResult
     func call<Value: Sendable>(within timeout: Interval = .seconds(60), _ call: @escaping Call<Value>) throws -> Value {
+        try outcome(within: timeout, of: call).mapError { NotYet($0.message) }.get()
+    }
+
+    private func outcome<Value: Sendable>(
+        within timeout: Interval = .seconds(60), of call: @escaping Call<Value>
+    ) throws -> Result<Value, ClientError> {
         let result = Shared<Result<Value, ClientError>?>(nil)
         post { links in call(links) { outcome in result.change { $0 = outcome } } }
         guard try driver.wait(atMost: timeout, until: { result.change { $0 != nil } }),
             let outcome = result.change({ $0 })
         else { throw ModelFailure("client: a call does not end within its timeout") }
-        return try outcome.mapError { NotYet($0.message) }.get()
+        return outcome
     }
 
     /// Every partition, as some broker describes it.
@@ -139,7 +145,12 @@ final class SiteClient {
     }
 
     func deleteRecords(of partition: TopicPartition, before offset: Int64) throws {
-        try call { $0.client.admin.topics.trim(by: [OffsetMove(partition, to: offset)], completion: $1) }
+        let moves = [OffsetMove(partition, to: offset)]
+        let trimmed: Result<Void, ClientError> = try outcome { $0.client.admin.topics.trim(by: moves, completion: $1) }
+        guard case .failure(let error) = trimmed else { return }
+        // No fault excuses a response without its results.
+        if error.code == .malformedResponse { throw ModelFailure("DeleteRecords: \(error.message)") }
+        throw NotYet(error.message)
     }
 
     @discardableResult

@@ -76,11 +76,11 @@ extension TopicAdmin {
         }
         let first = moves[0].partition
         client.change(request, to: .leader(first), subject: first.topic, doing: "trimming topic \(first.topic)") {
-            let results = $0.topics.flatMap(\.partitions)
-            guard results.count == moves.count else { return nil }
-            let code = results.first { $0.errorCode != .none }?.errorCode ?? .none
-            let isCompacted = code == ErrorCode.policyViolation
-            return ChangeResult(code, isCompacted ? "its cleanup.policy does not include delete" : nil)
+            let rows = $0.topics.flatMap(\.partitions).map { row in
+                let isCompacted = row.errorCode == .policyViolation
+                return ChangeResult(row.errorCode, isCompacted ? "its cleanup.policy does not include delete" : nil)
+            }
+            return ChangeResult(combining: rows, expectedCount: moves.count)
         } completion: {
             completion($0)
         }

@@ -39,8 +39,8 @@ public struct AclAdmin {
         var request = CreateAclsRequest()
         request.creations = rules.map { .init($0) }
         client.change(request, subject: "the ACLs", doing: "adding ACLs") { response in
-            let failed = response.results.first { $0.errorCode != .none }
-            return ChangeResult(failed?.errorCode ?? .none, failed?.errorMessage)
+            let rows = response.results.map { ChangeResult($0.errorCode, $0.errorMessage) }
+            return ChangeResult(combining: rows, expectedCount: rules.count)
         } completion: {
             completion($0)
         }
@@ -102,8 +102,8 @@ public struct AclAdmin {
         var counts: [Int] = []
         client.change(request, subject: "the ACLs", doing: "removing ACLs") { response in
             counts = response.filterResults.map(\.matchingAcls.count)
-            let failed = response.filterResults.first { $0.errorCode != .none }
-            return ChangeResult(failed?.errorCode ?? .none, failed?.errorMessage)
+            let rows = response.filterResults.map { ChangeResult($0.errorCode, $0.errorMessage) }
+            return ChangeResult(combining: rows, expectedCount: filters.count)
         } completion: {
             completion($0.map { counts })
         }
