@@ -14,9 +14,8 @@ from packaging.version import Version
 from containers import run
 from testkit.certificates import Identity
 from testkit.paths import ROOT
-from testkit.programs import Program
+from testkit.programs import Program, wait_while_running
 from testkit.reserved_ports import is_listening, reserve_port
-from testkit.waiting import wait_until
 
 TOOLS = ROOT / ".build/publishing/bin"
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
@@ -73,9 +72,11 @@ class Registries:
             self.folder / "wheels",
         ]
         with ExitStack() as servers:
-            servers.enter_context(Program("docker-registry", "serve", self.folder / "registry.json"))
-            servers.enter_context(Program(*index))
-            wait_until(lambda: is_listening(self.port) and is_listening(self.index_port))
+            programs = [
+                servers.enter_context(Program("docker-registry", "serve", self.folder / "registry.json")),
+                servers.enter_context(Program(*index)),
+            ]
+            wait_while_running(programs, lambda: is_listening(self.port) and is_listening(self.index_port))
             return servers.pop_all()
 
     def release(self, *arguments, status=0, **variables):

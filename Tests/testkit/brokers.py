@@ -4,14 +4,13 @@ import os
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import threading
 import uuid
 from pathlib import Path
 
 from testkit.paths import BINARY
-from testkit.reserved_ports import reserve_port, reserve_ports
+from testkit.reserved_ports import is_listening, reserve_port, reserve_ports
 
 REFERENCE = os.environ.get("REFERENCE") == "1"
 KAFKA_HOME = os.environ.get("KAFKA_HOME")
@@ -123,8 +122,7 @@ class Broker:
         return self.start()
 
     def port_is_open(self):
-        with socket.socket() as probe:
-            return probe.connect_ex((self.host, self.port)) == 0
+        return is_listening(self.port, self.host)
 
     def resident_bytes(self):
         status = Path(f"/proc/{self.pid}/status").read_text()

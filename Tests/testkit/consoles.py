@@ -14,7 +14,7 @@ from urllib.parse import quote, urlencode
 from testkit import clusters, sasl
 from testkit.certificates import Identity
 from testkit.paths import BINARY, ROOT
-from testkit.programs import Program, need_program
+from testkit.programs import Program, need_program, wait_while_running
 from testkit.reserved_ports import is_listening, reserve_port
 from testkit.secured import AUTHORIZER, Secured, output, password_of, trusting
 from testkit.waiting import wait_until
@@ -139,12 +139,8 @@ def behind_nginx(site, directory, port=None, locations=""):
             }}
         }}""")
 
-    def is_ready():
-        assert not nginx.ended, nginx.lines
-        return is_listening(port)
-
     with Program(need_program("/usr/sbin/nginx"), "-p", directory, "-c", "nginx.conf", "-e", "stderr") as nginx:
-        wait_until(is_ready)
+        wait_while_running([nginx], lambda: is_listening(port))
         proxied = copy.copy(site)
         proxied.url = f"https://127.0.0.1:{port}/kafka"
         yield proxied

@@ -17,10 +17,9 @@ from pathlib import Path
 from cryptography.hazmat.primitives import serialization
 
 from testkit import sasl
-from testkit.programs import Program, need_program
+from testkit.programs import Program, need_program, wait_while_running
 from testkit.reserved_ports import is_listening, reserve_port
 from testkit.secured import password_of
-from testkit.waiting import wait_until
 
 CLIENT_ID = "console"
 # Glewlwyd takes no other characters: findings/glewlwyd-does-not-decode-a-clients-secret.sh.
@@ -159,7 +158,7 @@ def glewlwyd(directory, console_url):
     with Program(program, "--config-file", directory / "glewlwyd.conf") as server:
         try:
             # Glewlwyd logs that it has started before it listens.
-            wait_until(lambda: is_listening(port), what="the port of Glewlwyd")
+            wait_while_running([server], lambda: is_listening(port))
             provider.configure(console_url)
             yield provider
         finally:

@@ -37,10 +37,10 @@ def reserve_port_range(count):
     raise OSError(f"no {count} consecutive ports are free")
 
 
-def is_listening(port):
-    """Whether a server accepts connections on this port of 127.0.0.1."""
+def is_listening(port, host="127.0.0.1"):
+    """Whether a server accepts connections on this port."""
     with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
+        return probe.connect_ex((host, port)) == 0
 
 
 def release_ports():
