@@ -1,3 +1,4 @@
+import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaProtocol
 
@@ -75,13 +76,24 @@ package struct ChangeResult {
     }
 }
 
+extension [TopicPartition: Result<Void, ClientError>] {
+    /// Adds an error for each requested partition that the response has left out.
+    package func failingMissing(_ requested: some Sequence<TopicPartition>) -> Self {
+        var outcomes = self
+        for partition in requested where outcomes[partition] == nil {
+            outcomes[partition] = .failure(.leftOut(partition.description))
+        }
+        return outcomes
+    }
+}
+
 extension Client {
     /// Requests a change of one thing, again where a broker did nothing and may do it a little later.
     ///
     /// - Parameters:
     ///   - subject: what is changed, for messages.
     ///   - what: what is done to it, for messages.
-    ///   - outcome: reads the one row of the response; nil when it has none.
+    ///   - outcome: reads the response; nil if it leaves out a row.
     package func change<Request: KafkaRequest>(
         _ request: Request, to destination: Destination = .controller, subject: String, doing what: String,
         outcome: @escaping (Request.Response) -> ChangeResult?,

@@ -228,11 +228,10 @@ extension GroupAdmin {
                     (TopicPartition(topic: topic.topicName, partition: $0.partitionIndex), $0.errorCode)
                 }
             }
-            completion(
-                .success(
-                    Dictionary(codes) { $1 }.mapValues {
-                        $0 == .none ? .success(()) : .failure(ClientError($0, doing: what))
-                    }))
+            let outcomes = Dictionary(codes) { $1 }.mapValues { code -> Result<Void, ClientError> in
+                code == .none ? .success(()) : .failure(ClientError(code, doing: what))
+            }
+            completion(.success(outcomes.failingMissing(offsets.keys)))
         }
         let reportDoubt = { (attempt: Result<AlterShareGroupOffsetsResponse, ClientError>) in
             if case .failure(let error) = attempt, error.isInDoubt { onDoubt() }

@@ -85,7 +85,8 @@ public struct GroupAdmin {
         request.groupId = group
         client.sendToCoordinator(
             of: .group(group), request, versions: OffsetCommitRequest.byName,
-            refusal: { $0.firstRetriable }, completion: { completion($0.map { $0.outcomes(of: group) }) })
+            refusal: { $0.firstRetriable },
+            completion: { completion($0.map { $0.outcomes(of: group).failingMissing(offsets.keys) }) })
     }
 
     /// Deletes committed offsets of a group.
@@ -124,7 +125,7 @@ public struct GroupAdmin {
                                 : .failure(ClientError(row.errorCode, doing: "deleting the offset of \(partition)"))
                         }
                     }
-                    return .success(outcomes)
+                    return .success(outcomes.failingMissing(partitions))
                 })
         }
     }

@@ -142,8 +142,5 @@ private func outcomes(
         found[partition] =
             code == .none ? .success(()) : .failure(ClientError(code, text, doing: "\(what): \(partition)"))
     }
-    for partition in partitions where found[partition] == nil {
-        found[partition] = .failure(.leftOut(partition.description))
-    }
-    return found
+    return found.failingMissing(partitions)
 }

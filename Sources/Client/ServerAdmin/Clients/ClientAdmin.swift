@@ -78,8 +78,8 @@ package struct ClientAdmin {
         client.change(
             IncrementalAlterConfigsRequest(resources: changes), subject: "the watch", doing: what,
             outcome: { response in
-                let row = response.responses.first { $0.errorCode != .none } ?? response.responses.first
-                return row.map { ChangeResult($0.errorCode, $0.errorMessage) }
+                let rows = response.responses.map { ChangeResult($0.errorCode, $0.errorMessage) }
+                return ChangeResult(combining: rows, expectedCount: changes.count)
             }, completion: completion)
     }
 

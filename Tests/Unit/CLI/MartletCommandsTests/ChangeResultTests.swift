@@ -1,4 +1,6 @@
 import MartletAdminCore
+import MartletBytes
+import MartletKafkaClientCore
 import MartletKafkaProtocol
 import Testing
 
@@ -18,5 +20,14 @@ struct ChangeResultTests {
     @Test func theFirstErrorIsReportedEvenIfRowsAreMissing() {
         #expect(combine([.none, .policyViolation, .invalidRequest], expectedCount: 3) == .policyViolation)
         #expect(combine([.notController], expectedCount: 2) == .notController)
+    }
+
+    @Test func aPartitionThatTheResponseLeavesOutHasFailed() {
+        let present = TopicPartition(topic: "orders", partition: 0)
+        let missing = TopicPartition(topic: "orders", partition: 1)
+        let received: [TopicPartition: Result<Void, ClientError>] = [present: .success(())]
+        let outcomes = received.failingMissing([present, missing])
+        #expect(throws: Never.self) { try outcomes[present]?.get() }
+        #expect(throws: ClientError.self) { try outcomes[missing]?.get() }
     }
 }
