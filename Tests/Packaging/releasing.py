@@ -14,8 +14,8 @@ from packaging.version import Version
 from containers import run
 from testkit.certificates import Identity
 from testkit.paths import ROOT
-from testkit.programs import Program, wait_while_running
-from testkit.reserved_ports import is_listening, reserve_port
+from testkit.programs import Program
+from testkit.reserved_ports import reserve_port
 
 TOOLS = ROOT / ".build/publishing/bin"
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
@@ -72,11 +72,10 @@ class Registries:
             self.folder / "wheels",
         ]
         with ExitStack() as servers:
-            programs = [
-                servers.enter_context(Program("docker-registry", "serve", self.folder / "registry.json")),
-                servers.enter_context(Program(*index)),
-            ]
-            wait_while_running(programs, lambda: is_listening(self.port) and is_listening(self.index_port))
+            image_registry = servers.enter_context(Program("docker-registry", "serve", self.folder / "registry.json"))
+            package_index = servers.enter_context(Program(*index))
+            image_registry.wait_for_port(self.port)
+            package_index.wait_for_port(self.index_port)
             return servers.pop_all()
 
     def release(self, *arguments, status=0, **variables):

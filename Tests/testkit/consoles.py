@@ -14,8 +14,8 @@ from urllib.parse import quote, urlencode
 from testkit import clusters, sasl
 from testkit.certificates import Identity
 from testkit.paths import BINARY, ROOT
-from testkit.programs import Program, need_program, wait_while_running
-from testkit.reserved_ports import is_listening, reserve_port
+from testkit.programs import Program, need_program
+from testkit.reserved_ports import reserve_port
 from testkit.secured import AUTHORIZER, Secured, output, password_of, trusting
 from testkit.waiting import wait_until
 
@@ -140,7 +140,7 @@ def behind_nginx(site, directory, port=None, locations=""):
         }}""")
 
     with Program(need_program("/usr/sbin/nginx"), "-p", directory, "-c", "nginx.conf", "-e", "stderr") as nginx:
-        wait_while_running([nginx], lambda: is_listening(port))
+        nginx.wait_for_port(port)
         proxied = copy.copy(site)
         proxied.url = f"https://127.0.0.1:{port}/kafka"
         yield proxied

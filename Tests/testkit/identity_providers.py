@@ -17,8 +17,8 @@ from pathlib import Path
 from cryptography.hazmat.primitives import serialization
 
 from testkit import sasl
-from testkit.programs import Program, need_program, wait_while_running
-from testkit.reserved_ports import is_listening, reserve_port
+from testkit.programs import Program, need_program
+from testkit.reserved_ports import reserve_port
 from testkit.secured import password_of
 
 CLIENT_ID = "console"
@@ -158,7 +158,7 @@ def glewlwyd(directory, console_url):
     with Program(program, "--config-file", directory / "glewlwyd.conf") as server:
         try:
             # Glewlwyd logs that it has started before it listens.
-            wait_while_running([server], lambda: is_listening(port))
+            server.wait_for_port(port)
             provider.configure(console_url)
             yield provider
         finally:

@@ -13,8 +13,8 @@ import pytest
 
 from testkit import sasl
 from testkit.clocks import shifted_clock
-from testkit.reserved_ports import is_listening, reserve_port
-from testkit.waiting import wait_until
+from testkit.programs import Program
+from testkit.reserved_ports import reserve_port
 
 REALM = "SHOP.TEST"
 SERVICE = f"kafka/localhost@{REALM}"
@@ -76,12 +76,10 @@ class KDC:
             stack.enter_context(mock.patch.dict(os.environ, variables))
             os.environ.pop("KRB5CCNAME", None)
             self.run("kdb5_util", "create", "-s", "-P", "master")
-            self.process = subprocess.Popen(
-                [find_program("krb5kdc"), "-n"], env=os.environ | self.clock_variables(), stderr=subprocess.DEVNULL
-            )
-            stack.callback(self.process.wait, 30)
-            stack.callback(self.process.kill)
-            wait_until(lambda: is_listening(self.port), what="the KDC's port")
+            server = Program(find_program("krb5kdc"), "-n", env=os.environ | self.clock_variables())
+            stack.enter_context(server)
+            self.process = server.process
+            server.wait_for_port(self.port)
             self.stack = stack.pop_all()
         return self
 

@@ -7,6 +7,7 @@ import threading
 
 import pytest
 
+from testkit.reserved_ports import is_listening
 from testkit.waiting import wait_until
 
 
@@ -56,6 +57,10 @@ class Program:
             assert found(), f"no line with {pattern!r}:\n" + "\n".join(self.lines[-60:])
             return found()
 
+    def wait_for_port(self, port):
+        """Waits until it accepts connections on this port."""
+        wait_while_running([self], lambda: is_listening(port), seconds=60)
+
     def stop(self, seconds=60):
         """SIGTERM, and the wait for its end."""
         self.process.terminate()
@@ -69,7 +74,7 @@ class Program:
         self.process.wait(30)
 
 
-def wait_while_running(programs, condition):
+def wait_while_running(programs, condition, seconds=240):
     """Waits for a condition. If one of the programs ends before that, it fails at once with their last lines."""
 
     def last_lines():
@@ -79,4 +84,4 @@ def wait_while_running(programs, condition):
         assert not any(each.ended for each in programs), last_lines()
         return condition()
 
-    wait_until(is_met, seconds=240, what=last_lines)
+    wait_until(is_met, seconds, what=last_lines)
