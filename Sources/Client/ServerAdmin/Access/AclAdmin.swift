@@ -102,11 +102,22 @@ public struct AclAdmin {
         var counts: [Int] = []
         client.change(request, subject: "the ACLs", doing: "removing ACLs") { response in
             counts = response.filterResults.map(\.matchingAcls.count)
-            let rows = response.filterResults.map { ChangeResult($0.errorCode, $0.errorMessage) }
-            return ChangeResult(combining: rows, expectedCount: filters.count)
+            return response.changeResult(filterCount: filters.count)
         } completion: {
             completion($0.map { counts })
         }
+    }
+}
+
+extension DeleteAclsResponse {
+    /// A filter can succeed although the removal of one of its rules has failed. That is an error too.
+    package func changeResult(filterCount: Int) -> ChangeResult? {
+        let matches = filterResults.flatMap(\.matchingAcls)
+        if let failed = matches.first(where: { $0.errorCode != .none }) {
+            return ChangeResult(failed.errorCode, failed.errorMessage)
+        }
+        let rows = filterResults.map { ChangeResult($0.errorCode, $0.errorMessage) }
+        return ChangeResult(combining: rows, expectedCount: filterCount)
     }
 }
 

@@ -1,7 +1,7 @@
 import MartletAdminCore
-import MartletBytes
-import MartletKafkaClientCore
+import MartletKafkaMessages
 import MartletKafkaProtocol
+import MartletServerAdmin
 import Testing
 
 struct ChangeResultTests {
@@ -22,12 +22,13 @@ struct ChangeResultTests {
         #expect(combine([.notController], expectedCount: 2) == .notController)
     }
 
-    @Test func aPartitionThatTheResponseLeavesOutHasFailed() {
-        let present = TopicPartition(topic: "orders", partition: 0)
-        let missing = TopicPartition(topic: "orders", partition: 1)
-        let received: [TopicPartition: Result<Void, ClientError>] = [present: .success(())]
-        let outcomes = received.failingMissing([present, missing])
-        #expect(throws: Never.self) { try outcomes[present]?.get() }
-        #expect(throws: ClientError.self) { try outcomes[missing]?.get() }
+    @Test(arguments: [ErrorCode.none, .unknownServerError]) func aRemovalOfAclsHasTheErrorOfItsRules(code: ErrorCode) {
+        var rule = DeleteAclsResponse.DeleteAclsMatchingAcl()
+        rule.errorCode = code
+        var filter = DeleteAclsResponse.DeleteAclsFilterResult()
+        filter.matchingAcls = [rule]
+        var response = DeleteAclsResponse()
+        response.filterResults = [filter]
+        #expect(response.changeResult(filterCount: 1)?.errorCode == code)
     }
 }
