@@ -1,4 +1,3 @@
-import MartletBytes
 import MartletKafkaClientCore
 import MartletKafkaProtocol
 
@@ -76,24 +75,13 @@ package struct ChangeResult {
     }
 }
 
-extension [TopicPartition: Result<Void, ClientError>] {
-    /// Adds an error for each requested partition that the response has left out.
-    package func failingMissing(_ requested: some Sequence<TopicPartition>) -> Self {
-        var outcomes = self
-        for partition in requested where outcomes[partition] == nil {
-            outcomes[partition] = .failure(.leftOut(partition.description))
-        }
-        return outcomes
-    }
-}
-
 extension Client {
     /// Requests a change of one thing, again where a broker did nothing and may do it a little later.
     ///
     /// - Parameters:
     ///   - subject: what is changed, for messages.
     ///   - what: what is done to it, for messages.
-    ///   - outcome: reads the response; nil if it leaves out a row.
+    ///   - outcome: reads the response; nil if it lacks a row, or has too many.
     package func change<Request: KafkaRequest>(
         _ request: Request, to destination: Destination = .controller, subject: String, doing what: String,
         outcome: @escaping (Request.Response) -> ChangeResult?,
@@ -107,8 +95,7 @@ extension Client {
                 result.flatMap { response -> Result<Void, ClientError> in
                     guard let row = outcome(response) else { return .failure(.leftOut(subject)) }
                     guard row.errorCode == .none else {
-                        let text = row.errorMessage.flatMap { $0.isEmpty ? nil : $0 }
-                        return .failure(ClientError(row.errorCode, text, doing: what))
+                        return .failure(ClientError(row.errorCode, row.errorMessage, doing: what))
                     }
                     return .success(())
                 })

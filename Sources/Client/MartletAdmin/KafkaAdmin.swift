@@ -143,8 +143,7 @@ public struct KafkaAdmin: Sendable {
         let outcomes = try await driver.call(isChange: true) { client, reply in
             client.admin.groups.setOffsets(of: group, to: wanted) { reply($0) }
         }
-        for partition in wanted.keys {
-            guard case .failure(let error) = outcomes[partition] ?? .failure(.leftOut("\(partition)")) else { continue }
+        if let error = outcomes.errors.first {
             throw KafkaError(error).code == .partitionsLost
                 ? KafkaError(.rejected, "group \(group) has members") : KafkaError(error)
         }

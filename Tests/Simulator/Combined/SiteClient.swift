@@ -139,7 +139,7 @@ final class SiteClient {
     func move(_ partition: TopicPartition, to replicas: [Int32]) throws {
         try call { links, done in
             links.client.admin.reassignments.alter([partition: replicas]) {
-                done($0.flatMap { $0[partition] ?? .success(()) })
+                done($0.flatMap(\.combined))
             }
         }
     }

@@ -124,7 +124,7 @@ final class ServiceProbe {
         let partition = partitions[0]
         let offset = GroupOffset(LogPosition(topicID: .zero, offset: 0, leaderEpoch: -1))
         client.admin.groups.setOffsets(of: "probe", to: [partition: offset]) { [self] result in
-            conclude(hasSucceeded: (try? result.get()[partition]?.get()) != nil)
+            conclude(hasSucceeded: (try? result.get()[partition].get()) != nil)
         }
     }
 

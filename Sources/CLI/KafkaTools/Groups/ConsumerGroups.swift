@@ -168,10 +168,10 @@ struct ConsumerGroups {
 
     private func reportDeletion(
         of partitions: [TopicPartition], in group: String, skipped: [OffsetDeletionRow],
-        result: Result<[TopicPartition: Result<Void, ClientError>], ClientError>
+        result: Result<PartitionOutcomes, ClientError>
     ) {
         let outcomes = partitions.map { partition -> OffsetDeletionRow in
-            let outcome = result.flatMap { $0[partition] ?? .failure(.leftOut(partition.description)) }
+            let outcome = result.flatMap { $0[partition] }
             let error: ClientError? = if case .failure(let error) = outcome { error } else { nil }
             return OffsetDeletionRow(topic: partition.topic, partition: partition.partition, error: error)
         }

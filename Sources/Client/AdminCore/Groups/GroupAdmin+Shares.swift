@@ -204,7 +204,7 @@ extension GroupAdmin {
     package func setStartOffsets(
         of group: String, to offsets: [TopicPartition: Int64], keepsPositions: Bool = false,
         onDoubt: @escaping () -> Void = {},
-        completion: @escaping AdminCompletion<[TopicPartition: Result<Void, ClientError>]>
+        completion: @escaping AdminCompletion<PartitionOutcomes>
     ) {
         var request = AlterShareGroupOffsetsRequest()
         request.groupId = group
@@ -223,15 +223,13 @@ extension GroupAdmin {
             guard response.errorCode == .none else {
                 return completion(.failure(ClientError(response.errorCode, response.errorMessage, doing: what)))
             }
-            let codes = response.responses.flatMap { topic in
+            let rows = response.responses.flatMap { topic in
                 topic.partitions.map {
-                    (TopicPartition(topic: topic.topicName, partition: $0.partitionIndex), $0.errorCode)
+                    PartitionOutcomes.Row(topic: topic.topicName, partition: $0.partitionIndex, errorCode: $0.errorCode)
                 }
             }
-            let outcomes = Dictionary(codes) { $1 }.mapValues { code -> Result<Void, ClientError> in
-                code == .none ? .success(()) : .failure(ClientError(code, doing: what))
-            }
-            completion(.success(outcomes.failingMissing(offsets.keys)))
+            let outcomes = PartitionOutcomes(requested: offsets.keys, rows: rows) { _ in what }
+            completion(.success(outcomes))
         }
         let reportDoubt = { (attempt: Result<AlterShareGroupOffsetsResponse, ClientError>) in
             if case .failure(let error) = attempt, error.isInDoubt { onDoubt() }

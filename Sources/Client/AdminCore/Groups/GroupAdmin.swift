@@ -75,26 +75,24 @@ public struct GroupAdmin {
     }
 
     /// Sets offsets of a group that nobody is in.
-    ///
-    /// - Parameter completion: is given a response for each partition.
     public func setOffsets(
         of group: String, to offsets: [TopicPartition: GroupOffset],
-        completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
+        completion: @escaping AdminCompletion<PartitionOutcomes>
     ) {
         var request = OffsetCommitRequest(offsets)
         request.groupId = group
+        let received = orFail(completion) { (response: OffsetCommitResponse) in
+            completion(.success(response.outcomes(of: offsets.keys, in: group)))
+        }
         client.sendToCoordinator(
-            of: .group(group), request, versions: OffsetCommitRequest.byName,
-            refusal: { $0.firstRetriable },
-            completion: { completion($0.map { $0.outcomes(of: group).failingMissing(offsets.keys) }) })
+            of: .group(group), request, versions: OffsetCommitRequest.byName, refusal: { $0.firstRetriable },
+            completion: received)
     }
 
     /// Deletes committed offsets of a group.
-    ///
-    /// - Parameter completion: is given a response for each partition.
     public func deleteOffsets(
         of group: String, in partitions: [TopicPartition],
-        completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
+        completion: @escaping AdminCompletion<PartitionOutcomes>
     ) {
         var request = OffsetDeleteRequest()
         request.groupId = group
@@ -115,17 +113,16 @@ public struct GroupAdmin {
                         return .failure(
                             ClientError(response.errorCode, doing: "deleting offsets of group \(group)"))
                     }
-                    var outcomes: [TopicPartition: Result<Void, ClientError>] = [:]
-                    for topic in response.topics {
-                        for row in topic.partitions {
-                            let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
-                            outcomes[partition] =
-                                row.errorCode == .none
-                                ? .success(())
-                                : .failure(ClientError(row.errorCode, doing: "deleting the offset of \(partition)"))
+                    let rows = response.topics.flatMap { topic in
+                        topic.partitions.map {
+                            PartitionOutcomes.Row(
+                                topic: topic.name, partition: $0.partitionIndex, errorCode: $0.errorCode)
                         }
                     }
-                    return .success(outcomes.failingMissing(partitions))
+                    let outcomes = PartitionOutcomes(requested: partitions, rows: rows) {
+                        "deleting the offset of \($0)"
+                    }
+                    return .success(outcomes)
                 })
         }
     }

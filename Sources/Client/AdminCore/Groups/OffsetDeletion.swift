@@ -5,8 +5,7 @@ import MartletKafkaClientCore
 package enum OffsetDeletion {
     /// Nothing was deleted, because the group has no offset in this selection.
     case noOffset(in: PartitionSelection)
-    /// The partitions are sorted.
-    case requested([TopicPartition], outcomes: [TopicPartition: Result<Void, ClientError>])
+    case requested(PartitionOutcomes)
 }
 
 extension GroupAdmin {
@@ -23,7 +22,7 @@ extension GroupAdmin {
                 chosen.formUnion(found)
             }
             let partitions = chosen.sorted()
-            let deleted = orFail(completion) { completion(.success(.requested(partitions, outcomes: $0))) }
+            let deleted = orFail(completion) { completion(.success(.requested($0))) }
             guard isShared else { return deleteOffsets(of: group, in: partitions, completion: deleted) }
             setStartOffsets(
                 of: group, to: Dictionary(uniqueKeysWithValues: partitions.map { ($0, -1) }), completion: deleted)

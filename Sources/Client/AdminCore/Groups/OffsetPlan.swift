@@ -201,20 +201,13 @@ extension GroupAdmin {
     /// Sets the offsets that `planReset` has computed. Those of a consumer group get their leader epochs in the present logs,
     /// unless a move keeps its position.
     ///
-    /// - Parameter completion: is given the error of each partition whose offset may not be set, in the order of the moves.
+    /// - Parameter completion: gets an error for each partition whose change has failed or is in doubt, sorted by partition.
     package func reset(by plan: ResetPlan, completion: @escaping AdminCompletion<[ClientError]>) {
         let group = plan.group
         let moves = plan.moves
         let offsets = Dictionary(uniqueKeysWithValues: moves.map { ($0.partition, $0.to) })
-        let committed = orFail(completion) { (outcomes: [TopicPartition: Result<Void, ClientError>]) in
-            let errors = moves.compactMap { move -> ClientError? in
-                switch outcomes[move.partition] {
-                case .success?: nil
-                case .failure(let error)?: error
-                case nil: .leftOut(move.partition.description)
-                }
-            }
-            completion(.success(errors))
+        let committed = orFail(completion) { (outcomes: PartitionOutcomes) in
+            completion(.success(outcomes.errors))
         }
         let found = orFail(completion) { (positions: LogPositions) in
             var targets = positions.mapValues { GroupOffset($0) }

@@ -27,9 +27,8 @@ package struct QueueAdmin {
     ///
     /// - Parameter completion: gets the number of those partitions.
     package func start(group: String, in topic: String, completion: @escaping AdminCompletion<Int>) {
-        let stored = orFail(completion) { (outcomes: [TopicPartition: Result<Void, ClientError>]) in
-            for case .failure(let error) in outcomes.values { return completion(.failure(error)) }
-            completion(.success(outcomes.count))
+        let stored = orFail(completion) { (outcomes: PartitionOutcomes) in
+            completion(outcomes.combined.map { outcomes.partitions.count })
         }
         let listed = orFail(completion) { (starts: [TopicPartition: Int64]) in
             let described = orFail(completion) { (progress: [TopicPartition: ShareProgress]) in

@@ -141,8 +141,8 @@ package final class Reassignment {
         client.admin.reassignments.alter(
             targets,
             completion: orFail(abandon) { outcomes in
-                for (partition, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
-                    guard case .failure(let error) = outcome else { continue }
+                for partition in outcomes.partitions {
+                    guard case .failure(let error) = outcomes[partition] else { continue }
                     self.fail(error)
                     self.followed[partition] = nil
                 }
@@ -229,9 +229,7 @@ package final class Reassignment {
         client.admin.reassignments.electPreferredLeaders(
             of: electable.sorted(),
             completion: orFail(completion) { outcomes in
-                for (_, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
-                    if case .failure(let error) = outcome { self.fail(error) }
-                }
+                for error in outcomes.errors { self.fail(error) }
                 self.check(until: self.client.loop.now + .seconds(3))
             })
     }

@@ -27,11 +27,9 @@ public struct ReassignmentAdmin {
 
     /// Moves partitions to other replicas, the preferred leader first; nil cancels what is under way. The brokers replicate the
     /// records, which takes its time: `list` tells when that is over.
-    ///
-    /// - Parameter completion: gets a result for each partition.
     public func alter(
         _ targets: [TopicPartition: [Int32]?],
-        completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
+        completion: @escaping AdminCompletion<PartitionOutcomes>
     ) {
         var request = AlterPartitionReassignmentsRequest()
         request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
@@ -56,9 +54,14 @@ public struct ReassignmentAdmin {
                         return .failure(ClientError(response.errorCode, response.errorMessage, doing: what))
                     }
                     let rows = response.responses.flatMap { topic in
-                        topic.partitions.map { (topic.name, $0.partitionIndex, $0.errorCode, $0.errorMessage) }
+                        topic.partitions.map {
+                            PartitionOutcomes.Row(
+                                topic: topic.name, partition: $0.partitionIndex, errorCode: $0.errorCode,
+                                errorMessage: $0.errorMessage)
+                        }
                     }
-                    return .success(outcomes(of: targets.keys, rows, doing: what))
+                    let outcomes = PartitionOutcomes(requested: targets.keys, rows: rows) { "\(what): \($0)" }
+                    return .success(outcomes)
                 })
         }
     }
@@ -97,10 +100,10 @@ public struct ReassignmentAdmin {
 
     /// Makes the preferred replicas of partitions their leaders.
     ///
-    /// - Parameter completion: gets a result for each partition. It is a success as well where the preferred replica led before.
+    /// A partition whose preferred replica already leads counts as a success.
     public func electPreferredLeaders(
         of partitions: [TopicPartition],
-        completion: @escaping (Result<[TopicPartition: Result<Void, ClientError>], ClientError>) -> Void
+        completion: @escaping AdminCompletion<PartitionOutcomes>
     ) {
         var request = ElectLeadersRequest()
         request.timeoutMs = Int32(clamping: client.configuration.requestTimeout.milliseconds)
@@ -122,25 +125,14 @@ public struct ReassignmentAdmin {
                     let rows = response.replicaElectionResults.flatMap { topic in
                         topic.partitionResult.map { row in
                             let isLeader = row.errorCode == .electionNotNeeded
-                            return (topic.topic, row.partitionId, isLeader ? .none : row.errorCode, row.errorMessage)
+                            return PartitionOutcomes.Row(
+                                topic: topic.topic, partition: row.partitionId,
+                                errorCode: isLeader ? .none : row.errorCode, errorMessage: row.errorMessage)
                         }
                     }
-                    return .success(outcomes(of: partitions, rows, doing: what))
+                    let outcomes = PartitionOutcomes(requested: partitions, rows: rows) { "\(what): \($0)" }
+                    return .success(outcomes)
                 })
         }
     }
-}
-
-/// What a response says of each partition.
-private func outcomes(
-    of partitions: some Sequence<TopicPartition>, _ rows: [(String, Int32, ErrorCode, String?)], doing what: String
-) -> [TopicPartition: Result<Void, ClientError>] {
-    var found: [TopicPartition: Result<Void, ClientError>] = [:]
-    for (topic, index, code, message) in rows {
-        let partition = TopicPartition(topic: topic, partition: index)
-        let text = message.flatMap { $0.isEmpty ? nil : $0 }
-        found[partition] =
-            code == .none ? .success(()) : .failure(ClientError(code, text, doing: "\(what): \(partition)"))
-    }
-    return found.failingMissing(partitions)
 }

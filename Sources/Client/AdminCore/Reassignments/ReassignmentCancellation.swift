@@ -55,10 +55,10 @@ package struct ReassignmentCancellation {
 
     private func cancel(_ replicas: [TopicPartition: [Int32]], completion: @escaping AdminCompletion<Outcome>) {
         let targets = replicas.mapValues { _ in [Int32]?.none }
-        let altered = orFail(completion) { (outcomes: [TopicPartition: Result<Void, ClientError>]) in
+        let altered = orFail(completion) { (outcomes: PartitionOutcomes) in
             var hasFailed = false
-            for (partition, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
-                switch outcome {
+            for partition in outcomes.partitions {
+                switch outcomes[partition] {
                 case .success: report(.cancelled(partition))
                 case .failure(let error) where error.code == .broker(.noReassignmentInProgress):
                     report(.alreadyMoved(partition))

@@ -45,8 +45,8 @@ public struct QuotaAdmin {
             completion(
                 result.flatMap { response -> Result<[DescribedQuotas], ClientError> in
                     guard response.errorCode == .none else {
-                        let text = response.errorMessage.flatMap { $0.isEmpty ? nil : $0 }
-                        return .failure(ClientError(response.errorCode, text, doing: "describing quotas"))
+                        return .failure(
+                            ClientError(response.errorCode, response.errorMessage, doing: "describing quotas"))
                     }
                     return .success((response.entries ?? []).map(DescribedQuotas.init))
                 })

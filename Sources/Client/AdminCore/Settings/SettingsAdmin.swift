@@ -109,7 +109,7 @@ public struct SettingsAdmin {
                         guard found.errorCode == .none else {
                             return .failure(
                                 ClientError(
-                                    found.errorCode, found.errorMessage.flatMap { $0.isEmpty ? nil : $0 },
+                                    found.errorCode, found.errorMessage,
                                     doing: "describing the settings of \(resource)"))
                         }
                         return .success(found.configs.map(DescribedSetting.init).sorted { $0.name < $1.name })

@@ -60,10 +60,6 @@ extension Client {
     }
 }
 
-private func outcome(_ code: ErrorCode, _ what: String) -> Result<Void, ClientError> {
-    code == .none ? .success(()) : .failure(ClientError(code, doing: what))
-}
-
 extension OffsetFetchResponse {
     fileprivate var wholeError: ErrorCode { groups.first?.errorCode ?? errorCode }
 
@@ -142,14 +138,12 @@ extension OffsetCommitResponse {
         return errors.first { $0.isRetriable && $0 != .unknownTopicOrPartition } ?? .none
     }
 
-    package func outcomes(of group: String) -> [TopicPartition: Result<Void, ClientError>] {
-        var outcomes: [TopicPartition: Result<Void, ClientError>] = [:]
-        for topic in topics {
-            for row in topic.partitions {
-                let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
-                outcomes[partition] = outcome(row.errorCode, "setting the offset of group \(group) in \(partition)")
+    package func outcomes(of partitions: some Sequence<TopicPartition>, in group: String) -> PartitionOutcomes {
+        let rows = topics.flatMap { topic in
+            topic.partitions.map {
+                PartitionOutcomes.Row(topic: topic.name, partition: $0.partitionIndex, errorCode: $0.errorCode)
             }
         }
-        return outcomes
+        return PartitionOutcomes(requested: partitions, rows: rows) { "setting the offset of group \(group) in \($0)" }
     }
 }

@@ -62,13 +62,8 @@ package final class GroupLock {
         client.sendToCoordinator(
             of: .group(member.group), request, versions: OffsetCommitRequest.byName, refusal: { $0.firstRetriable },
             completion: { [member] result in
-                completion(
-                    result.flatMap { response in
-                        for case .failure(let error) in response.outcomes(of: member.group).values {
-                            return .failure(error)
-                        }
-                        return .success(())
-                    })
+                let outcomes = result.map { $0.outcomes(of: offsets.keys, in: member.group) }
+                completion(outcomes.flatMap(\.combined))
             })
     }
 

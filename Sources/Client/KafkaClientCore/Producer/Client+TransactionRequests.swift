@@ -58,10 +58,13 @@ extension Client {
         sendToCoordinator(
             of: .transaction(transaction.id), request, timeout: timeout, versions: 0...3, refusal: \.refusal
         ) { result in
-            switch result.map(\.refusal) {
-            case .success(.none): completion(nil)
-            case .success(let code):
-                completion(ClientError(code, doing: "adding partitions to the transaction"))
+            let what = "adding partitions to the transaction"
+            switch result {
+            case .success(let response) where response.refusal != .none:
+                completion(ClientError(response.refusal, doing: what))
+            case .success(let response):
+                let outcomes = PartitionOutcomes(requested: partitions, rows: response.rows) { _ in what }
+                completion(outcomes.errors.first)
             case .failure(let error): completion(ClientError(error.code, error.message))
             }
         }
@@ -143,10 +146,17 @@ extension Client {
 }
 
 extension AddPartitionsToTxnResponse {
+    fileprivate var rows: [PartitionOutcomes.Row] {
+        resultsByTopicV3AndBelow.flatMap { topic in
+            topic.resultsByPartition.map {
+                PartitionOutcomes.Row(topic: topic.name, partition: $0.partitionIndex, errorCode: $0.partitionErrorCode)
+            }
+        }
+    }
+
     /// All partitions are added or none; those that are not the cause were "not attempted".
     fileprivate var refusal: ErrorCode {
-        let codes = resultsByTopicV3AndBelow.flatMap(\.resultsByPartition)
-            .map { $0.partitionErrorCode }.filter { $0 != .none }
-        return codes.first { $0 != .operationNotAttempted } ?? codes.first ?? .none
+        let errors = rows.map(\.errorCode).filter { $0 != .none }
+        return errors.first { $0 != .operationNotAttempted } ?? errors.first ?? .none
     }
 }

@@ -49,6 +49,7 @@ public struct ClientError: Error, Equatable, Sendable, CustomStringConvertible {
     /// An error code that a broker sent, and its own words where it sent some.
     public init(_ error: ErrorCode, _ text: String? = nil, doing what: String) {
         code = .broker(error)
+        let text = text == "" ? nil : text
         let words = text.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 } ?? ClientError.words(for: error)
         message = words.map { "\(what): \($0) (\(error))" } ?? "\(what): \(error)"
         isInDoubt = error == .requestTimedOut || error == .notEnoughReplicasAfterAppend

@@ -99,16 +99,12 @@ extension ExportRound {
     private func write(_ offsets: Offsets, for group: String, completion: @escaping AdminCompletion<Void>) {
         guard !offsets.isEmpty else { return completion(.success(())) }
         let now = export.eventLoop.now
-        let written = orFail(completion) { [self] (results: [TopicPartition: Result<Void, ClientError>]) in
-            var outcome = Result<Void, ClientError>.success(())
+        let written = orFail(completion) { [self] (outcomes: PartitionOutcomes) in
             for (partition, translated) in offsets {
-                if case .failure(let error)? = results[partition] {
-                    outcome = .failure(error)
-                } else {
-                    export.ledgers[group, default: OffsetLedger()].committed(translated.offset, in: partition, now: now)
-                }
+                guard case .success = outcomes[partition] else { continue }
+                export.ledgers[group, default: OffsetLedger()].committed(translated.offset, in: partition, now: now)
             }
-            completion(outcome)
+            completion(outcomes.combined)
         }
         export.target.admin.groups.setOffsets(of: group, to: offsets, completion: written)
     }

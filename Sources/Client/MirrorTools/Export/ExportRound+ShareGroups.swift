@@ -66,9 +66,8 @@ extension ExportRound {
     }
 
     private func setStartOffsets(of group: String, to offsets: Starts, completion: @escaping AdminCompletion<Void>) {
-        let stored = orFail(completion) { (outcomes: [TopicPartition: Result<Void, ClientError>]) in
-            for case .failure(let error) in outcomes.values { return completion(.failure(error)) }
-            completion(.success(()))
+        let stored = orFail(completion) { (outcomes: PartitionOutcomes) in
+            completion(outcomes.combined)
         }
         let described = orFail(completion) { [self] (present: [TopicPartition: ShareProgress]) in
             let due = offsets.filter { present[$0.key]?.start != $0.value }

@@ -111,6 +111,14 @@ struct TransactionalProducerTests {
         #expect(headers.isEmpty)
     }
 
+    @Test func nothingIsWrittenToAPartitionThatTheCoordinatorLeavesOut() {
+        start(1)
+        coordinator.leavesOutPartitions = true
+        #expect(deliver("a")?.code == .malformedResponse)
+        #expect(commit()?.code == .abandoned)
+        #expect(headers.isEmpty)
+    }
+
     @Test func anAbortableCommitCanBeAborted() {
         start(2)
         send("a")

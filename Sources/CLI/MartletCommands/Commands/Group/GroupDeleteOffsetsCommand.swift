@@ -44,10 +44,10 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
         case .noOffset(let selection):
             session.terminal.writeError("error: group \(group) has no offset in \(selection.argumentText)\n")
             session.finish(.failure)
-        case .requested(let partitions, let outcomes):
+        case .requested(let outcomes):
             var errors: Set<String> = []
-            for partition in partitions {
-                switch outcomes[partition] ?? .failure(.leftOut(partition.description)) {
+            for partition in outcomes.partitions {
+                switch outcomes[partition] {
                 case .success:
                     session.write(
                         output.choose(

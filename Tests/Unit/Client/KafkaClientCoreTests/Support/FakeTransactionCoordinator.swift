@@ -10,6 +10,8 @@ final class FakeTransactionCoordinator {
     var node: Int32 = 1
     /// Raising it fences the producer.
     var epoch: Int16 = -1
+    /// Whether responses to AddPartitionsToTxn have no rows.
+    var leavesOutPartitions = false
     private(set) var partitions: Set<TopicPartition> = []
     /// For each transaction that has ended, whether it was committed.
     private(set) var outcomes: [Bool] = []
@@ -32,8 +34,10 @@ final class FakeTransactionCoordinator {
 
     func add(_ request: AddPartitionsToTxnRequest, _ code: ErrorCode) -> AddPartitionsToTxnResponse {
         var response = AddPartitionsToTxnResponse()
+        guard !leavesOutPartitions else { return response }
         for asked in request.v3AndBelowTopics {
             var topic = AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult()
+            topic.name = asked.name
             for index in asked.partitions {
                 if code == .none { partitions.insert(TopicPartition(topic: asked.name, partition: index)) }
                 var row = AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult()
