@@ -1,4 +1,5 @@
 import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
 import MartletController
 import MartletEmbeddedStore
@@ -16,6 +17,8 @@ package final class ControlThread {
     private let context: BrokerContext
     private let proposals: ProposalQueue
     private let home: MetadataOpening.Home
+    /// The log directories were locked before this time.
+    private let openedAt: WallTime
     /// nil for a broker that is alone.
     private var cluster: ClusterMember?
     /// Moves the metadata to etcd, and back.
@@ -48,6 +51,7 @@ package final class ControlThread {
         self.loop = loop
         self.context = context
         loop.referenceClock = context.status.health.referenceClock
+        openedAt = loop.wallTime
         proposals = metadata.proposals
         let controllerEvents = ControllerEventManager(
             context: context, proposals: proposals, publisher: publisher, loop: loop)
@@ -228,7 +232,16 @@ package final class ControlThread {
 
     private func publishStart(_ done: @escaping @Sendable () -> Void) {
         publisher.begin(proposals.follower.changeFromNothing)
-        publisher.whenNewestIsApplied(done)
+        publisher.whenNewestIsApplied { [self] in waitForUnusedLeaderEpoch(completion: done) }
+    }
+
+    /// Only a single broker with topics takes epochs from the clock. The time in which it has opened its logs counts as waiting.
+    private func waitForUnusedLeaderEpoch(completion: @escaping () -> Void) {
+        guard cluster == nil, image.topics.count > 0 else { return completion() }
+        guard let wait = LeaderEpoch.timeUntilUnused(lockedAt: openedAt, now: loop.wallTime) else {
+            return completion()
+        }
+        loop.schedule(after: wait) { [self] in waitForUnusedLeaderEpoch(completion: completion) }
     }
 
     /// Writes a snapshot when one is due, even if no messages arrive.

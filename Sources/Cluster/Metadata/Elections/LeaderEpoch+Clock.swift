@@ -19,4 +19,15 @@ extension LeaderEpoch {
         let steps = time.ageMs(of: clockOriginMs) / clockStepMs
         return steps <= highestFromClock ? LeaderEpoch(Int32(steps)) : 0
     }
+
+    /// How long a single broker still has to wait before it calls `lowest(at:)`: at most 500 ms, or nil if it may go on.
+    ///
+    /// The clock gives the same epoch for 500 ms. An earlier run may have used that epoch just before the directory was restored.
+    ///
+    /// - Parameter lockedAt: when this run had locked the log directories, so that every earlier run had ended.
+    public static func timeUntilUnused(lockedAt: WallTime, now: WallTime) -> Interval? {
+        let epoch = lowest(at: now)
+        guard epoch > 0, epoch == lowest(at: lockedAt) else { return nil }
+        return .milliseconds(clockStepMs - now.ageMs(of: clockOriginMs) % clockStepMs)
+    }
 }

@@ -176,6 +176,19 @@ import Testing
         #expect(try start(&archive, at: Self.time + .seconds(1)) > used)
     }
 
+    @Test(arguments: [0, 1, 499] as [Int64]) func aStartWaitsUntilTheClockGivesAnotherEpoch(delayMs: Int64) throws {
+        let lockedAt = Self.time + .milliseconds(delayMs)
+        let wait = try #require(LeaderEpoch.timeUntilUnused(lockedAt: lockedAt, now: lockedAt))
+        #expect(wait == .milliseconds(500 - delayMs))
+        #expect(LeaderEpoch.lowest(at: lockedAt + wait) > .lowest(at: lockedAt))
+        #expect(LeaderEpoch.timeUntilUnused(lockedAt: lockedAt, now: lockedAt + wait) == nil)
+    }
+
+    @Test(arguments: [Int64.min, 0, .max]) func aStartDoesNotWaitForAClockThatGivesNoEpochs(timestamp: Int64) {
+        let time = WallTime(timestamp: timestamp)
+        #expect(LeaderEpoch.timeUntilUnused(lockedAt: time, now: time) == nil)
+    }
+
     @Test(arguments: [Int64.min, 0, 1_790_000_000_000, 4_000_000_000_000, .max])
     func withAWrongClockTheEpochRisesByOne(timestamp: Int64) throws {
         var cluster = try TestCluster()
