@@ -109,15 +109,17 @@ extension Controller {
 }
 
 extension Controller {
-    /// The records of a broker that needs no other one to agree. One record raises the epochs of all its partitions.
+    /// The records of a broker that needs no other one to agree. The last one raises the epochs of all its partitions,
+    /// also of those that had no leader.
     private func registerAlone(_ registration: BrokerRegistration, _ epoch: BrokerEpoch) -> [MetadataRecord] {
         let id = registration.brokerId
         var records = [registration.record(epoch: epoch, configuration: configuration)]
-        let leads = image.topics.all.contains { $0.partitions.contains { $0.leader == id } }
+        let registered = after(records)
+        records += registered.changePartitions(of: registered.image.topics.all) { $0.leader == .none }
+        let leads = after(records).image.topics.all.contains { $0.partitions.contains { $0.leader == id } }
         let lowest = image.formatLevel.hasClockLeaderEpochs ? registration.lowestLeaderEpoch : 0
         if leads { records.append(.leaderEpochRise(LeaderEpochRiseRecord(brokerId: id, lowestEpoch: lowest))) }
-        let next = after(records)
-        return records + next.changePartitions(of: next.image.topics.all) { $0.leader == .none }
+        return records
     }
 
     private func check(_ registration: BrokerRegistration) throws(ControllerError) {

@@ -73,10 +73,14 @@ extension Controller {
             assignments = try ReplicaPlacement(image.brokers).place(
                 partitions: count - present, replicationFactor: width, using: &generator)
         }
+        // A restore undoes the partitions that were added after its backup, and raises the epochs of the others. If such a
+        // partition began at epoch 0 again, a consumer that has read it before would skip its first records.
+        let leaderEpoch = topic.partitions.map(\.leaderEpoch).max() ?? 0
         return assignments.enumerated().map { index, replicas in
             let partition = Int32(clamping: present + index)
-            return .partition(
-                PartitionRecord(topicId: topic.id, partition: partition, state: image.newPartition(replicas)))
+            var state = image.newPartition(replicas)
+            state.leaderEpoch = leaderEpoch
+            return .partition(PartitionRecord(topicId: topic.id, partition: partition, state: state))
         }
     }
 

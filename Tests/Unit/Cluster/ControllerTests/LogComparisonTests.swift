@@ -176,6 +176,17 @@ import Testing
         #expect(try start(&archive, at: Self.time + .seconds(1)) > used)
     }
 
+    @Test func aPartitionWithoutALeaderGetsTheEpochOfTheClock() throws {
+        var cluster = try TestCluster()
+        _ = try cluster.create([topic("t")])
+        let id = try #require(cluster.image.topics["t"]?.id)
+        var state = try cluster.state
+        state.leader = .none
+        try cluster.take([.partition(PartitionRecord(topicId: id, partition: 0, state: state))])
+        #expect(try start(&cluster, at: Self.time) == .lowest(at: Self.time))
+        #expect(try cluster.state.leader == 1)
+    }
+
     @Test(arguments: [0, 1, 499] as [Int64]) func aStartWaitsUntilTheClockGivesAnotherEpoch(delayMs: Int64) throws {
         let lockedAt = Self.time + .milliseconds(delayMs)
         let wait = try #require(LeaderEpoch.timeUntilUnused(lockedAt: lockedAt, now: lockedAt))

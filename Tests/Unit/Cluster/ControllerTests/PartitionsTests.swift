@@ -31,6 +31,14 @@ import Testing
         cluster.controller.image.topics[name]?.partitions.map(\.replicas) ?? []
     }
 
+    @Test func aNewPartitionBeginsWithTheHighestLeaderEpochOfItsTopic() throws {
+        var cluster = try TestCluster()
+        _ = try cluster.create([topic("t", partitions: 1)])
+        try cluster.take([.leaderEpochRise(LeaderEpochRiseRecord(brokerId: 1, lowestEpoch: 700))])
+        #expect(try grow(&cluster, "t", 2) == .none)
+        #expect(cluster.controller.image.topics["t"]?.partitions.map(\.leaderEpoch) == [700, 700])
+    }
+
     @Test func newPartitionsFollowTheOldOnes() throws {
         var cluster = try TestCluster(brokers: 3)
         _ = try cluster.create([topic("t", partitions: 2, replicas: 2)])
