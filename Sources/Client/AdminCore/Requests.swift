@@ -81,7 +81,7 @@ extension Client {
     /// - Parameters:
     ///   - subject: what is changed, for messages.
     ///   - what: what is done to it, for messages.
-    ///   - outcome: reads the response; nil if it lacks a row, or has too many.
+    ///   - outcome: reads the response. Returns nil if the response lacks a row, or has too many.
     package func change<Request: KafkaRequest>(
         _ request: Request, to destination: Destination = .controller, subject: String, doing what: String,
         outcome: @escaping (Request.Response) -> ChangeResult?,

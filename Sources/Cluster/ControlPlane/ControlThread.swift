@@ -17,8 +17,8 @@ package final class ControlThread {
     private let context: BrokerContext
     private let proposals: ProposalQueue
     private let home: MetadataOpening.Home
-    /// The log directories were locked before this time.
-    private let openedAt: WallTime
+    /// A time at which this run held the locks of the log directories.
+    private let lockedAt: WallTime
     /// nil for a broker that is alone.
     private var cluster: ClusterMember?
     /// Moves the metadata to etcd, and back.
@@ -51,7 +51,7 @@ package final class ControlThread {
         self.loop = loop
         self.context = context
         loop.referenceClock = context.status.health.referenceClock
-        openedAt = loop.wallTime
+        lockedAt = loop.wallTime
         proposals = metadata.proposals
         let controllerEvents = ControllerEventManager(
             context: context, proposals: proposals, publisher: publisher, loop: loop)
@@ -235,10 +235,10 @@ package final class ControlThread {
         publisher.whenNewestIsApplied { [self] in waitForUnusedLeaderEpoch(completion: done) }
     }
 
-    /// Only a single broker with topics takes epochs from the clock. The time in which it has opened its logs counts as waiting.
+    /// Only a single broker with topics takes epochs from the clock. Time spent opening the logs counts toward the wait.
     private func waitForUnusedLeaderEpoch(completion: @escaping () -> Void) {
         guard cluster == nil, image.topics.count > 0 else { return completion() }
-        guard let wait = LeaderEpoch.timeUntilUnused(lockedAt: openedAt, now: loop.wallTime) else {
+        guard let wait = LeaderEpoch.timeUntilUnused(lockedAt: lockedAt, now: loop.wallTime) else {
             return completion()
         }
         loop.schedule(after: wait) { [self] in waitForUnusedLeaderEpoch(completion: completion) }

@@ -24,7 +24,7 @@ extension LeaderEpoch {
     ///
     /// The clock gives the same epoch for 500 ms. An earlier run may have used that epoch just before the directory was restored.
     ///
-    /// - Parameter lockedAt: when this run had locked the log directories, so that every earlier run had ended.
+    /// - Parameter lockedAt: a time at which this run held the locks of the log directories. Every earlier run had ended by then.
     public static func timeUntilUnused(lockedAt: WallTime, now: WallTime) -> Interval? {
         let epoch = lowest(at: now)
         guard epoch > 0, epoch == lowest(at: lockedAt) else { return nil }
