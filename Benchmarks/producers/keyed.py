@@ -205,7 +205,8 @@ def main(options):
                 for name in in_turn(servers, number):
                     results[load][name].append(measure(clients, servers[name], load, options.seconds))
             print(f"round {number + 1} of {options.rounds}", file=sys.stderr, flush=True)
-    version = martlet("--version", status=0).stdout.strip()
+    # The text goes into a page for users, so it leaves out the commit that follows the version.
+    version = " ".join(martlet("--version", status=0).stdout.split()[:2])
     text = keyed_report.table(results) + keyed_report.conditions(
         version, brokers.KAFKA_HOME, options.rounds, options.seconds
     )
