@@ -243,13 +243,16 @@ def test_workers_followers_and_the_backup_pass_the_skipped_offsets(cluster, is_e
     assert cluster.call("consume", "jobs", "--until-end").split() == ["0", "1", "2", "10"]
 
 
-def test_a_second_restore_of_a_point_has_a_higher_leader_epoch(cluster):
-    def epoch_of_next_record():
-        produce(cluster, "orders", ["later"])
-        with contextlib.closing(backups.consumer(cluster)) as client:
-            client.assign([TopicPartition("orders", 0, 1)])
-            return client.poll(60).leader_epoch()
+def epoch_of_next_record(cluster, partition=0):
+    """Writes a record to a partition of "orders", and returns the leader epoch that a consumer gets with it."""
+    produce(cluster, "orders", ["later"], partition=partition)
+    offset, _, _ = read(cluster, "orders", partition)[-1]
+    with contextlib.closing(backups.consumer(cluster)) as client:
+        client.assign([TopicPartition("orders", partition, offset)])
+        return client.poll(60).leader_epoch()
 
+
+def test_a_second_restore_of_a_point_has_a_higher_leader_epoch(cluster):
     cluster.call("topic", "create", "orders")
     produce(cluster, "orders", ["first"])
     point = json.loads(cluster.call("remote", "checkpoint", "--json"))["point"]
@@ -257,5 +260,25 @@ def test_a_second_restore_of_a_point_has_a_higher_leader_epoch(cluster):
     for _ in range(2):
         cluster.call("topic", "delete", "orders")
         cluster.call(*RESTORE, "--point", point)
-        epochs.append(epoch_of_next_record())
+        epochs.append(epoch_of_next_record(cluster))
     assert epochs[0] < epochs[1]
+
+
+def test_a_restore_raises_the_leader_epoch_of_a_partition_that_was_added_after_its_point(cluster):
+    def checkpoint():
+        return json.loads(cluster.call("remote", "checkpoint", "--json"))["point"]
+
+    def delete_and_restore(point):
+        cluster.call("topic", "delete", "orders")
+        cluster.call(*RESTORE, "--point", point)
+
+    cluster.call("topic", "create", "orders")
+    produce(cluster, "orders", ["first"])
+    # The first restore takes the epoch of the clock. The second one goes beyond it.
+    for _ in range(2):
+        delete_and_restore(checkpoint())
+    point = checkpoint()
+    cluster.call("topic", "alter", "orders", "--partitions", "2")
+    before = epoch_of_next_record(cluster, partition=1)
+    delete_and_restore(point)
+    assert epoch_of_next_record(cluster, partition=1) > before

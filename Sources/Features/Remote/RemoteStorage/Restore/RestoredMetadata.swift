@@ -21,8 +21,7 @@ public enum RestoreTarget: Sendable {
 
 /// Turns a restore point into the first metadata of a new cluster. Its leaders then download their records.
 struct RestoredMetadata {
-    /// The original cluster has gone on after the point, and clients may remember its later epochs and producer ids.
-    private static let skippedEpochs: Int32 = 10_000
+    /// The original cluster has gone on after the point, and clients may remember its later producer ids.
     private static let skippedProducerIDs: Int64 = 1_000_000_000
 
     private let point: RestorePoint
@@ -122,17 +121,10 @@ struct RestoredMetadata {
         }
         var restored = PartitionState(
             replicas: replicas, directories: replicas.map { _ in .zero }, inSyncReplicas: [], leader: .none,
-            leaderEpoch: Self.leaderEpoch(after: state.leaderEpoch, now: WallTime(timestamp: store.creationTime)),
-            partitionEpoch: state.partitionEpoch &+ Self.skippedEpochs)
+            leaderEpoch: point.leaderEpoch(after: state.leaderEpoch, now: WallTime(timestamp: store.creationTime)),
+            partitionEpoch: state.partitionEpoch &+ RestorePoint.skippedEpochs)
         restored.lastKnownLeader = replicas[0]
         return restored
-    }
-
-    /// An epoch above all that a partition may have had since a point at which it had this one.
-    ///
-    /// A single broker takes its epochs from the clock when it restarts, and a cluster may have shrunk to one after the point.
-    static func leaderEpoch(after epoch: LeaderEpoch, now: WallTime) -> LeaderEpoch {
-        max(LeaderEpoch(epoch.rawValue &+ skippedEpochs), .lowest(at: now))
     }
 
     private var pointers: [PointerChange] {

@@ -36,7 +36,7 @@ extension Controller {
         let restore = TopicRestore(
             sourceName: plan.request.topic, point: plan.point.description, pin: pin,
             committedProducers: plan.backup.committedProducers)
-        var records = creation.records.map(plan.raisingLeaderEpoch)
+        var records = plan.raisingLeaderEpochs(of: creation.records)
         records.append(.remote(.topicRestore(created.topicId, restore)))
         records += RemoteRecord.records(of: plan.pointers(for: created.topicId)).map(MetadataRecord.remote)
         records += plan.shareGroups.filter { image.ownSettings(ofGroup: $0).isEmpty }.flatMap(plan.settingRecords)
@@ -82,22 +82,17 @@ extension Controller {
 }
 
 extension TopicRestorePlan {
-    /// It leaves room for many restores below the highest epoch.
-    private static let mostSkippedEpochs: Int64 = 50_000_000
-
     /// The restored batches keep their leader epochs, so a new partition cannot begin with epoch 0.
     ///
-    /// A second restore of the same point must not repeat the epochs of the first, or consumers would not notice that the log
-    /// is shorter again. Usually the lowest epoch for the present time ensures that. The point's epoch can be above that one
-    /// after an earlier restore, so it is also raised by ten for each second of the point's age.
-    fileprivate func raisingLeaderEpoch(of record: MetadataRecord) -> MetadataRecord {
-        guard case .partition(var partition) = record else { return record }
-        let key = TopicIDPartition(topicID: backup.topic.id, partition: partition.partition)
-        let atPoint = original.topics[key]?.leaderEpoch ?? LeaderEpoch(0)
-        let skipped = min(max(now.ageMs(of: point.time), 0) / 100, Self.mostSkippedEpochs)
-        let earlier = LeaderEpoch(atPoint.rawValue &+ Int32(skipped))
-        partition.state.leaderEpoch = RestoredMetadata.leaderEpoch(after: earlier, now: now)
-        return .partition(partition)
+    /// A partition that was added after the point began with the highest epoch of its topic. So all partitions go beyond that one.
+    fileprivate func raisingLeaderEpochs(of records: [MetadataRecord]) -> [MetadataRecord] {
+        let highestAtPoint = backup.topic.partitions.map(\.leaderEpoch).max() ?? 0
+        let leaderEpoch = backup.point.leaderEpoch(after: highestAtPoint, now: now)
+        return records.map { record in
+            guard case .partition(var partition) = record else { return record }
+            partition.state.leaderEpoch = leaderEpoch
+            return .partition(partition)
+        }
     }
 
     /// An empty partition gets a recovery too, so that it does not serve before the others.

@@ -6,17 +6,34 @@ import Testing
 @testable import MartletRemoteStorage
 
 struct RestoredEpochTests {
+    private static let now = WallTime(timestamp: 1_900_000_000_000)
+
+    /// The leader epoch of the sample partition in a cluster that is restored at this time.
+    private func restoredEpoch(from image: ClusterImage, named name: PointName, at time: WallTime) throws -> LeaderEpoch
+    {
+        let point = RestorePoint(name: name, clusterID: "cluster", image: image, shortfalls: [], retentionDefaults: [:])
+        var store = Samples.store()
+        store.creationTime = time.timestamp
+        let restored = RestoredMetadata(
+            from: point, for: .cluster([1, 2]), retention: RestoredRetention(of: point), store: store)
+        return try #require(restored.image.topics[Samples.partition]?.leaderEpoch)
+    }
+
     @Test func aClusterMayHaveShrunkAndTakenItsEpochsFromTheClock() throws {
         let setting = ConfigurationRecord(resource: .allBrokers, key: "num.partitions", value: "1")
         let image = Samples.image([.configuration(setting)])
         try #require(image.isShared)
-        let point = RestorePoint(
-            name: Samples.name(round: 1), clusterID: "cluster", image: image, shortfalls: [], retentionDefaults: [:])
-        let now = WallTime(timestamp: 1_900_000_000_000)
-        var store = Samples.store()
-        store.creationTime = now.timestamp
-        let restored = RestoredMetadata(
-            from: point, for: .cluster([1, 2]), retention: RestoredRetention(of: point), store: store)
-        #expect(restored.image.topics[Samples.partition]?.leaderEpoch == .lowest(at: now))
+        let epoch = try restoredEpoch(from: image, named: Samples.name(round: 1), at: Self.now)
+        #expect(epoch == .lowest(at: Self.now))
+    }
+
+    @Test func aSecondRestoreGoesBeyondTheFirstIfThePointHasTheEpochOfTheClock() throws {
+        let restart = LeaderEpochRiseRecord(brokerId: 1, lowestEpoch: .lowest(at: Self.now))
+        let image = Samples.image([.leaderEpochRise(restart)])
+        let name = Samples.name(round: 1, time: Self.now.timestamp)
+        let first = try restoredEpoch(from: image, named: name, at: Self.now + .seconds(60))
+        let second = try restoredEpoch(from: image, named: name, at: Self.now + .seconds(120))
+        #expect(first > .lowest(at: Self.now + .seconds(120)))
+        #expect(second > first)
     }
 }
