@@ -168,7 +168,12 @@ package final class QueueModelRun: TimedModelRun {
     }
 
     private func startClients() throws {
-        traffic.change { $0.members = [] }
+        // A paused worker becomes busy again if a late response brings it jobs.
+        // So a worker of the previous site may have been killed while it was counted as busy.
+        traffic.change { traffic in
+            traffic.members = []
+            traffic.busyWorkers = 0
+        }
         for number in 0..<2 {
             try startClient { [traffic] client, seed in
                 QueueProducer(client: client, traffic: traffic, isTransactional: number == 1, seed: seed).run()
