@@ -15,6 +15,9 @@ from testkit.selection import SEED
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
 EXAMPLES = 50
+# The server has 48 KiB for a request's line and all headers. This leaves 2 KiB for the headers.
+MAXIMUM_URL_BYTES = 46 * 1024
+BYTES_FOR_EACH_PARAMETER = 64
 # Random strings would hardly ever get past the first check.
 MEANINGFUL = {
     **dict.fromkeys(["group", "id", "mirror", "user", "name", "pattern", "password", "filter"], ["real"]),
@@ -104,6 +107,12 @@ def narrowed(method, path):
     return description
 
 
+def is_within_limit(url):
+    """Beyond the limit in docs/use/HTTP-API.md, the HTTP server refuses a request before the API sees it."""
+    parameter_count = url.count("&") + 1
+    return len(url) + parameter_count * BYTES_FOR_EACH_PARAMETER <= MAXIMUM_URL_BYTES
+
+
 @pytest.mark.parametrize("operation", OPERATIONS)
 def test_generated_requests(schemathesis, api, operation):
     import hypothesis
@@ -118,7 +127,11 @@ def test_generated_requests(schemathesis, api, operation):
         # Thousands of partitions would only take time.
         if isinstance(case.body, dict) and case.body.get("partitions") in range(9, 10_001):
             case.body["partitions"] = 8
-        with session.request(**case.as_transport_kwargs(f"{api.url}/api/v1"), stream=True, timeout=120) as response:
+        arguments = case.as_transport_kwargs(f"{api.url}/api/v1")
+        request = requests.Request(url=arguments["url"], params=arguments["params"]).prepare()
+        # Hypothesis generates another example in place of this one.
+        hypothesis.assume(is_within_limit(request.url))
+        with session.request(**arguments, stream=True, timeout=120) as response:
             statuses.append(response.status_code)
             if response.headers.get("Content-Type") != "text/event-stream":
                 case.validate_response(
