@@ -70,8 +70,12 @@ struct LeaderEpochCache: Sendable, Equatable {
     }
 
     /// Whether the batch that ends with `offset` can be of this epoch, as far as is known.
+    ///
+    /// Epochs that were rebuilt from the batches begin after a damaged first batch. That batch cannot have a higher epoch than
+    /// the first entry. Otherwise a restart, which forgets the damage, would serve it with its raised epoch.
     func admits(_ epoch: LeaderEpoch, at offset: Int64) -> Bool {
-        guard epoch != .unknown, let known = self.epoch(at: offset) else { return true }
+        guard epoch != .unknown, let first = entries.first else { return true }
+        guard let known = self.epoch(at: offset) else { return epoch <= first.epoch }
         return epoch == known
     }
 }
