@@ -201,11 +201,12 @@ public struct SegmentRepair: Sendable {
         let epoch = LeaderEpoch(header.partitionLeaderEpoch)
         if epochs.admits(epoch, at: header.lastOffset) { return true }
         // Leader epochs that were rebuilt from the batches lack those that began within the damage.
-        guard let before = epochs.epoch(at: header.lastOffset), let after = epochs.epoch(at: damage.offsets.upperBound)
-        else {
-            return false
-        }
-        return damage.offsets.contains(header.lastOffset) && before < epoch && epoch <= after
+        guard damage.offsets.contains(header.lastOffset) else { return false }
+        // Without an epoch before the damage, recovery cannot tell a raised first epoch from a lowered second one.
+        // So the first entry may be too low, and the other copy decides.
+        guard let before = epochs.epoch(at: header.lastOffset) else { return true }
+        guard let after = epochs.epoch(at: damage.offsets.upperBound) else { return false }
+        return before < epoch && epoch <= after
     }
 
     /// The log's start may lie inside the first batch.

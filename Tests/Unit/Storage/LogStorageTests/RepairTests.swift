@@ -96,6 +96,33 @@ import Testing
         }
     }
 
+    @Test func aLoweredEpochOfTheSecondBatchIsRepairedWithoutTheFileOfTheEpochs() throws {
+        let disk = SimulatedFileSystem()
+        let damaged = try LogHarness(disk, "/t-0", configuration: .small)
+        let good = try LogHarness(SimulatedFileSystem(), "/t-0", configuration: .small)
+        for harness in [damaged, good] {
+            for _ in 0..<5 { try harness.append(Batch(count: 2, valueSize: 60), leaderEpoch: 1) }
+        }
+        let secondBatchPosition = Int64(try good.bytes(from: 0, maximumBytes: 1).count)
+        try damaged.reopen()
+        let file = try disk.open(damaged.path(RepairTests.firstSegment), .readWrite)
+        // The last byte of the leader epoch.
+        try file.writeAll([0], at: secondBatchPosition + 15)
+        try disk.removeFile(damaged.path("leader-epoch-checkpoint"))
+        damaged.log = Log(
+            try LogRecovery.recover(
+                directory: "/t-0", fileSystem: disk, configuration: .small, wasCleanShutdown: false, recoveryPoint: 10,
+                logStartOffset: nil, now: good.now))
+
+        // Recovery takes the first batch for the damaged one. Its repair shows that it is the second.
+        for damage in [Int64(0)..<2, 2..<4] {
+            _ = damaged.read(from: damage.lowerBound)
+            #expect(damaged.log.corruptOffsets == [damage])
+            try damaged.repair(from: good)
+        }
+        #expect(try damaged.content(RepairTests.firstSegment) == good.content(RepairTests.firstSegment))
+    }
+
     @Test func whatTheOtherReplicaHasCompactedAwayIsNotMissed() throws {
         damaged.configuration.cleanupPolicy = .compact
         damaged.log.configure(damaged.configuration)
