@@ -87,6 +87,10 @@ def cluster(request, tmp_path):
         yield made
 
 
+def make_point(cluster):
+    return json.loads(cluster.call("remote", "checkpoint", "--json"))["point"]
+
+
 @contextlib.contextmanager
 def running_member(cluster, protocol, has_begun):
     """Yields the places of the records that it gets. Without an offset it would skip to the end.
@@ -175,7 +179,7 @@ def test_running_groups_get_every_unread_record_although_everything_is_killed(cl
     cluster.kill(cluster.metadata().topics["orders"].partitions[0].leader)
     assert [read(cluster, "orders", partition) for partition in range(PARTITIONS)] == before
     produce(cluster, "orders", ["later"])
-    cluster.backup.verify("--read", "--point", json.loads(cluster.call("remote", "checkpoint", "--json"))["point"])
+    cluster.backup.verify("--read", "--point", make_point(cluster))
     audit = "".join(path.read_text() for path in tmp_path.glob("audit-*")).splitlines()
     lines = [json.loads(line) for line in audit if "restore topic orders" in line]
     assert [line["message"] for line in lines] == ["change requested", "changed"]
@@ -218,7 +222,7 @@ def test_workers_followers_and_the_backup_pass_the_skipped_offsets(cluster, is_e
     cluster.call("topic", "create", "jobs", "--replication-factor", "2", "--config", "min.insync.replicas=1")
     cluster.call("group", "reset-offsets", "workers", "--type=share", "--topic=jobs", "--to-earliest", "--execute")
     produce(cluster, "jobs", numbers(0, 3))
-    point = json.loads(cluster.call("remote", "checkpoint", "--json"))["point"]
+    point = make_point(cluster)
     produce(cluster, "jobs", numbers(3, 10))
     cluster.call("remote", "checkpoint")
     replicas = cluster.metadata().topics["jobs"].partitions[0].replicas
@@ -235,7 +239,7 @@ def test_workers_followers_and_the_backup_pass_the_skipped_offsets(cluster, is_e
     produce(cluster, "jobs", ["10"])
     assert queues.work(worker, 1) == queues.first([10])
     worker.close()
-    cluster.backup.verify("--read", "--point", json.loads(cluster.call("remote", "checkpoint", "--json"))["point"])
+    cluster.backup.verify("--read", "--point", make_point(cluster))
     cluster.kill(cluster.metadata().topics["jobs"].partitions[0].leader)
     # The marker that makes the partition forget its producers takes one offset.
     next_offset = 11 if is_end_known else 1_000_000_011
@@ -252,33 +256,40 @@ def epoch_of_next_record(cluster, partition=0):
         return client.poll(60).leader_epoch()
 
 
+def delete_and_restore(cluster, point):
+    cluster.call("topic", "delete", "orders")
+    cluster.call(*RESTORE, "--point", point)
+
+
 def test_a_second_restore_of_a_point_has_a_higher_leader_epoch(cluster):
     cluster.call("topic", "create", "orders")
     produce(cluster, "orders", ["first"])
-    point = json.loads(cluster.call("remote", "checkpoint", "--json"))["point"]
+    point = make_point(cluster)
     epochs = []
     for _ in range(2):
-        cluster.call("topic", "delete", "orders")
-        cluster.call(*RESTORE, "--point", point)
+        delete_and_restore(cluster, point)
         epochs.append(epoch_of_next_record(cluster))
     assert epochs[0] < epochs[1]
 
 
-def test_a_restore_raises_the_leader_epoch_of_a_partition_that_was_added_after_its_point(cluster):
-    def checkpoint():
-        return json.loads(cluster.call("remote", "checkpoint", "--json"))["point"]
-
-    def delete_and_restore(point):
-        cluster.call("topic", "delete", "orders")
-        cluster.call(*RESTORE, "--point", point)
-
+def test_a_restore_from_an_older_point_has_a_higher_leader_epoch_than_the_restores_since(cluster):
     cluster.call("topic", "create", "orders")
     produce(cluster, "orders", ["first"])
-    # The first restore takes the epoch of the clock. The second one goes beyond it.
-    for _ in range(2):
-        delete_and_restore(checkpoint())
-    point = checkpoint()
+    oldest = make_point(cluster)
+    delete_and_restore(cluster, oldest)
+    delete_and_restore(cluster, make_point(cluster))
+    before = epoch_of_next_record(cluster)
+    delete_and_restore(cluster, oldest)
+    assert epoch_of_next_record(cluster) > before
+
+
+def test_a_restore_raises_the_leader_epoch_of_a_partition_that_was_added_after_its_point(cluster):
+    cluster.call("topic", "create", "orders")
+    produce(cluster, "orders", ["first"])
+    # This restore puts the epoch ahead of the clock.
+    delete_and_restore(cluster, make_point(cluster))
+    point = make_point(cluster)
     cluster.call("topic", "alter", "orders", "--partitions", "2")
     before = epoch_of_next_record(cluster, partition=1)
-    delete_and_restore(point)
+    delete_and_restore(cluster, point)
     assert epoch_of_next_record(cluster, partition=1) > before

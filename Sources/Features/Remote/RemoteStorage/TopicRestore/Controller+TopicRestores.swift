@@ -85,9 +85,13 @@ extension TopicRestorePlan {
     /// The restored batches keep their leader epochs, so a new partition cannot begin with epoch 0.
     ///
     /// A partition that was added after the point began with the highest epoch of its topic. So all partitions go beyond that one.
+    /// They also go beyond the epochs of the deleted topic, which earlier restores may have raised since the point.
     fileprivate func raisingLeaderEpochs(of records: [MetadataRecord]) -> [MetadataRecord] {
         let highestAtPoint = backup.topic.partitions.map(\.leaderEpoch).max() ?? 0
-        let leaderEpoch = backup.point.leaderEpoch(after: highestAtPoint, now: now)
+        let highestDeleted = partitionKeys.compactMap { deletedPartition($0.partition)?.leaderEpoch }.max() ?? 0
+        let afterPoint = backup.point.leaderEpoch(after: highestAtPoint, now: now)
+        let afterDeletion = LeaderEpoch(highestDeleted.rawValue &+ 1)
+        let leaderEpoch = max(afterPoint, afterDeletion)
         return records.map { record in
             guard case .partition(var partition) = record else { return record }
             partition.state.leaderEpoch = leaderEpoch

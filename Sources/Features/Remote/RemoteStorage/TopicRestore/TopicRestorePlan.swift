@@ -60,7 +60,7 @@ public struct TopicRestorePlan: Sendable {
 
     private var isCopy: Bool { request.newName != request.topic }
 
-    private func deletedPartition(_ index: Int32) -> DeletedPartition? {
+    func deletedPartition(_ index: Int32) -> DeletedPartition? {
         present.remote.deletedPartitions[TopicPartition(topic: request.newName, partition: index)]
     }
 

@@ -24,7 +24,7 @@ struct RestoredEpochTests {
         let image = Samples.image([.configuration(setting)])
         try #require(image.isShared)
         let epoch = try restoredEpoch(from: image, named: Samples.name(round: 1), at: Self.now)
-        #expect(epoch == .lowest(at: Self.now))
+        #expect(epoch > .lowest(at: Self.now))
     }
 
     @Test func aSecondRestoreGoesBeyondTheFirstIfThePointHasTheEpochOfTheClock() throws {
@@ -34,6 +34,19 @@ struct RestoredEpochTests {
         let first = try restoredEpoch(from: image, named: name, at: Self.now + .seconds(60))
         let second = try restoredEpoch(from: image, named: name, at: Self.now + .seconds(120))
         #expect(first > .lowest(at: Self.now + .seconds(120)))
+        #expect(second > first)
+    }
+
+    @Test(arguments: [(600, 60), (60, 600)])
+    func aSecondRestoreGoesBeyondTheFirstFromAnotherPoint(firstAgeSeconds: Int, secondAgeSeconds: Int) throws {
+        let restart = LeaderEpochRiseRecord(brokerId: 1, lowestEpoch: .lowest(at: Self.now - .seconds(900)))
+        let image = Samples.image([.leaderEpochRise(restart)])
+        func point(ageSeconds: Int) -> PointName {
+            Samples.name(round: 1, time: Self.now.timestamp - Int64(ageSeconds) * 1000)
+        }
+        let first = try restoredEpoch(from: image, named: point(ageSeconds: firstAgeSeconds), at: Self.now)
+        let later = Self.now + .seconds(10)
+        let second = try restoredEpoch(from: image, named: point(ageSeconds: secondAgeSeconds), at: later)
         #expect(second > first)
     }
 }
