@@ -41,6 +41,23 @@ def stop_and_set_back(cluster, undone):
     shutil.move(cluster.directory / "snapshot", first.data)
 
 
+def delete_records(server, before):
+    admin = AdminClient({"bootstrap.servers": server.address})
+    [deletion] = admin.delete_records([TopicPartition("t", 0, before)]).values()
+    deletion.result()
+
+
+def stored_offsets(server):
+    read = run(server, "consume", "t", "--from", "beginning", "--until-end", "--format", "{offset}")
+    assert read.returncode == 0, read.stderr
+    return [int(offset) for offset in read.stdout.split()]
+
+
+def elect_uncleanly(broker):
+    admin = AdminClient({"bootstrap.servers": broker.address})
+    assert list(admin.elect_leaders(ElectionType.UNCLEAN, [TopicPartition("t", 0)]).result().values()) == [None]
+
+
 def test_a_disk_that_was_set_back_waits_for_the_others(cluster):
     first, *others = cluster.brokers
     stop_and_set_back(cluster, lambda: write(cluster, range(100, 200)))
@@ -65,16 +82,10 @@ def test_a_broker_with_a_new_disk_and_an_election_do_not_wait_for_each_other(clu
 
 @pytest.mark.nightly
 def test_deleted_records_do_not_come_back(cluster):
-    def delete():
-        admin = AdminClient({"bootstrap.servers": cluster.address})
-        [deletion] = admin.delete_records([TopicPartition("t", 0, 98)]).values()
-        deletion.result()
-
-    stop_and_set_back(cluster, delete)
+    stop_and_set_back(cluster, lambda: delete_records(cluster, before=98))
     cluster.start(cluster.brokers)
     cluster.heal()
-    read = cluster.call("consume", "t", "--from", "beginning", "--until-end", "--format", "{offset}")
-    assert read.split() == ["98", "99"]
+    assert stored_offsets(cluster) == [98, 99]
 
 
 @pytest.mark.nightly
@@ -137,9 +148,29 @@ def test_an_unclean_election_takes_the_longest_log(cluster):
     assert [third.stop(), first.stop()] == [0, 0]
     third.start()
     second.start()
-    admin = AdminClient({"bootstrap.servers": second.address})
-    assert list(admin.elect_leaders(ElectionType.UNCLEAN, [TopicPartition("t", 0)]).result().values()) == [None]
+    elect_uncleanly(second)
     expect(third, range(200))
+
+
+@pytest.mark.nightly
+def test_a_follower_returns_whose_deleted_records_the_unclean_leader_never_had(cluster):
+    first, second, third = cluster.brokers
+    assert [third.stop(), second.stop()] == [0, 0]
+    write(first, range(100, 120))
+    write(first, range(120, 200))
+    assert first.stop() == 0
+    second.start()
+    elect_uncleanly(second)
+    write(second, range(1100, 1120))
+    write(second, range(1120, 1150))
+    delete_records(second, before=120)
+    assert second.stop() == 0
+    first.start()
+    elect_uncleanly(first)
+    cluster.start([second, third])
+    cluster.heal()
+    assert [third.stop(), first.stop()] == [0, 0]
+    assert stored_offsets(second) == list(range(120, 200))
 
 
 @pytest.mark.nightly

@@ -57,7 +57,10 @@ extension Log {
         // Indexes cannot express more; no leader has so large a gap.
         guard header.lastOffset - logEndOffset <= Int64(UInt32.max) else { return .corruptMessage }
         let epoch = origin == .mirror ? leaderEpoch : LeaderEpoch(header.partitionLeaderEpoch)
-        return epoch > leaderEpoch || epoch < epochs.latest?.epoch ?? epoch ? .wrongLeaderEpoch : nil
+        if epoch > leaderEpoch { return .wrongLeaderEpoch }
+        guard let latest = epochs.latest, epoch < latest.epoch else { return nil }
+        let areAllRecordsDeleted = logStartOffset == logEndOffset
+        return origin == .replication && areAllRecordsDeleted ? .divergesFromDeletedRecords : .wrongLeaderEpoch
     }
 
     private func limits(_ header: RecordBatchHeader, _ origin: AppendOrigin) -> AppendError? {

@@ -55,6 +55,9 @@ public enum AppendError: Error, Sendable, Equatable {
     /// A follower's log is empty, and begins inside this batch, since its leader has deleted the records before: the
     /// log has to be restarted at the batch's base offset.
     case beginsBeforeEmptyLog
+    /// A follower has only deleted records, and their last epoch is newer than that of this batch. An unclean election
+    /// causes that. No truncation goes below the log's start, so the log has to be restarted there.
+    case divergesFromDeletedRecords
     /// A follower got a batch of an older epoch than the one in front of it, or of a newer one than its leader's.
     case wrongLeaderEpoch
     /// The log takes no writes since a write or sync failed.

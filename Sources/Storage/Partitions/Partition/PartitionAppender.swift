@@ -272,7 +272,8 @@ extension AppendError {
     /// The error that the producer gets.
     var code: ErrorCode {
         switch self {
-        case .corruptMessage, .outOfOrderOffset, .beginsBeforeEmptyLog, .wrongLeaderEpoch: .corruptMessage
+        case .corruptMessage, .outOfOrderOffset, .beginsBeforeEmptyLog, .divergesFromDeletedRecords, .wrongLeaderEpoch:
+            .corruptMessage
         case .messageTooLarge: .messageTooLarge
         case .recordListTooLarge: .recordListTooLarge
         case .outOfOrderSequence: .outOfOrderSequenceNumber

@@ -98,6 +98,8 @@ public struct PartitionFollower {
             case .duplicate: break
             case .rejected(.beginsBeforeEmptyLog):
                 return followAnew(from: batch.header.baseOffset, Array(records), completion)
+            case .rejected(.divergesFromDeletedRecords):
+                return followAnew(from: log.logStartOffset, Array(records), completion)
             case .rejected(.storage): throw .unavailable
             case .rejected: throw .corrupt
             }
@@ -117,8 +119,8 @@ public struct PartitionFollower {
         if case .follower = replica.role { true } else { hosted.status.isRecovering }
     }
 
-    /// The leader has deleted the first records of a batch, and the log begins inside that batch: it has to begin with
-    /// it. As in Kafka the same bytes are appended then, since the leader refuses a fetch from before its log's start.
+    /// Restarts an empty log that the leader's first batch does not fit. As in Kafka the same bytes are appended then.
+    /// The offset may lie before the start of the leader's log, where the leader refuses a fetch.
     private func followAnew(from offset: Int64, _ records: [UInt8], _ completion: @escaping (Bool) -> Void) {
         restart(at: offset) { isDone in
             guard isDone else { return completion(false) }

@@ -79,6 +79,17 @@ import Testing
         #expect(harness.log.logStartOffset == 15 && harness.log.logEndOffset == 20)
     }
 
+    @Test func deletedRecordsOfANewerEpochDemandARestart() throws {
+        _ = try follow(try batch(Batch(count: 3), at: 0, epoch: 4))
+        _ = try follow(try batch(Batch(count: 3), at: 3, epoch: 4))
+        #expect(harness.log.deleteRecords(before: 3))
+        try harness.truncate(to: 3)
+        let ofUncleanLeader = try batch(Batch(), at: 3, epoch: 1)
+        #expect(try follow(ofUncleanLeader).error == .divergesFromDeletedRecords)
+        try harness.restart(at: 3)
+        #expect(try follow(ofUncleanLeader).baseOffset == 3)
+    }
+
     @Test func aBatchLargerThanASegmentHasOneOfItsOwn() throws {
         _ = try follow(try batch(Batch(), at: 0, epoch: 0))
         let large = try batch(Batch(valueSize: 9000), at: 1, epoch: 0)
