@@ -40,7 +40,7 @@ PROCESSORS = usable_processors()
 
 def take_idle_priority():
     """From now on, this process and its children run only while no other process wants the processor."""
-    os.nice(19)
+    os.setpriority(os.PRIO_PROCESS, 0, 19)
     # Some sandboxes have no scheduling policies.
     with contextlib.suppress(OSError):
         os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
