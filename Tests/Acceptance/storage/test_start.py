@@ -72,6 +72,23 @@ def test_damaged_log_start_checkpoint_brings_nothing_back_and_loses_nothing(brok
     assert said(broker, "ERROR", "log start checkpoint is wrong" if is_wrong_line else str(checkpoint))
 
 
+def test_records_stay_readable_if_both_files_with_their_leader_epoch_are_set_back(broker):
+    fill(broker, "kept", 100)
+    assert broker.stop() == 0
+    paths = [broker.data / "kept-0/leader-epoch-checkpoint", broker.data / "recovery-epoch-checkpoint"]
+    outdated = {path: path.read_bytes() for path in paths}
+    # Each start of a single broker begins a leader epoch.
+    broker.start()
+    clients.Confluent().produce(broker, "kept", 0, "none", range(100, 200), clients.Progress())
+    assert broker.stop() == 0
+    for path, content in outdated.items():
+        assert path.read_bytes() != content
+        path.write_bytes(content)
+    broker.start()
+    assert not said(broker, "ERROR", "damaged records")
+    assert numbers_in(broker, "kept") == list(range(200))
+
+
 def test_outdated_checkpoints_do_not_give_a_topic_the_start_of_a_deleted_one(broker):
     fill(broker, "reused", 100)
     delete_records(broker, "reused", 40)

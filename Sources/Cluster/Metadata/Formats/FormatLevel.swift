@@ -51,7 +51,7 @@ public enum FormatLevel: Int16, Comparable, Sendable {
     /// Whether a broker's `metadata-entry-checkpoint` has its entry twice.
     public var repeatsNewestEntry: Bool { self >= .two }
 
-    /// Whether the lines of a log directory's checkpoints end with their topic's id.
+    /// Whether the lines of a log directory's checkpoints have their topic's id.
     public var hasTopicIDsInCheckpoints: Bool { self >= .three }
 
     /// Whether every broker has a scrubber, so that others may wait for it.

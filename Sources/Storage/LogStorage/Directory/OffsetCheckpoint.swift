@@ -3,15 +3,21 @@ import MartletFiles
 
 /// A checkpoint file that has an offset for each partition of a log directory.
 ///
-/// A line has a topic's name, a partition and the offset, as in Kafka. It may end with the topic's id. Without that:
+/// A line has a topic's name, a partition and the offset, as in Kafka. The topic's id may follow. Without that:
 ///
 /// 1. A topic's log starts at offset 100. The topic is deleted, and a new one gets its name.
 /// 2. The file with the starts is set back. The new log now starts at 100, and the other replicas delete what it seems to have deleted.
+///
+/// After the id, the line of a recovery point also has the leader epoch of the record before it. If only `recoveryEpoch` had that:
+///
+/// 1. A disk loses the writes that add epoch 2 to that file and to a log's leader epochs. It keeps the new recovery point.
+/// 2. Nothing shows that the leader epochs are outdated, so the durable batches of epoch 2 count as corrupt.
 public enum OffsetCheckpoint: String, Sendable, CaseIterable {
     /// Everything below this offset has been synced.
     case recoveryPoint = "recovery-point-offset-checkpoint"
     case highWatermark = "replication-offset-checkpoint"
-    /// The leader epoch of the record before the recovery point, in place of an offset. Kafka has no such file.
+    /// The leader epoch of the record before the recovery point, in place of an offset. It counts where the line of the recovery
+    /// point has none, as below the format level at which lines have topic ids. Kafka has no such file.
     case recoveryEpoch = "recovery-epoch-checkpoint"
     /// The first offset on the disk that readers may request.
     case logStartOffset = "log-start-offset-checkpoint"
@@ -25,7 +31,8 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
 
     private struct Line {
         let offset: Int64
-        let topicID: UUID?
+        var topicID: UUID?
+        var leaderEpoch: Int64?
     }
 
     /// Empty if there is no such file; nil if its content is not a whole checkpoint, or has an offset that no log can
@@ -48,6 +55,15 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
         try lines(in: directory, for: partitions, fileSystem)?.compactMapValues(\.topicID) ?? [:]
     }
 
+    /// The leader epochs of the lines that `read` returns, where they have one.
+    ///
+    /// - Throws: if the file exists and cannot be read.
+    public func leaderEpochs(
+        in directory: String, for partitions: [PartitionDirectory], _ fileSystem: any FileSystem
+    ) throws(FileError) -> [TopicPartition: Int64] {
+        try lines(in: directory, for: partitions, fileSystem)?.compactMapValues(\.leaderEpoch) ?? [:]
+    }
+
     private func lines(
         in directory: String, for partitions: [PartitionDirectory], _ fileSystem: any FileSystem
     ) throws(FileError) -> [TopicPartition: Line]? {
@@ -55,12 +71,20 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
         guard let decoded = TextCheckpoint.decode(bytes) else { return nil }
         var lines: [TopicPartition: Line] = [:]
         for fields in decoded {
-            let topicID = fields.count == 4 ? UUID(String(fields[3])) : nil
-            guard fields.count == 3 || topicID != nil, let partition = Int32(fields[1]), partition >= 0,
+            guard (3...5).contains(fields.count), let partition = Int32(fields[1]), partition >= 0,
                 let offset = Int64(fields[2]), (0..<OffsetCheckpoint.offsetLimit).contains(offset)
             else { return nil }
+            var line = Line(offset: offset)
+            if fields.count >= 4 {
+                guard let topicID = UUID(String(fields[3])) else { return nil }
+                line.topicID = topicID
+            }
+            if fields.count == 5 {
+                guard let leaderEpoch = Int64(fields[4]), leaderEpoch >= 0 else { return nil }
+                line.leaderEpoch = leaderEpoch
+            }
             let id = TopicPartition(topic: String(fields[0]), partition: partition)
-            lines[id] = Line(offset: offset, topicID: topicID)
+            lines[id] = line
         }
         for found in partitions {
             guard let present = found.topicID, let named = lines[found.partition]?.topicID else { continue }
@@ -79,16 +103,19 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
     /// Replaces the file as a whole. Durable on return when `sync`; otherwise a power loss may leave the old content,
     /// or none. The log start checkpoint is not lost that way: what it says cannot be found out again.
     ///
-    /// - Parameter topicIDs: for the lines that are to name their topic's id.
+    /// - Parameters:
+    ///   - topicIDs: for the lines that are to name their topic's id.
+    ///   - leaderEpochs: for those of them that are to name a leader epoch too.
     /// - Throws: if the file cannot be written or synced.
     public func write(
-        _ offsets: [TopicPartition: Int64], topicIDs: [TopicPartition: UUID] = [:], in directory: String,
-        _ fileSystem: any FileSystem, sync: Bool
+        _ offsets: [TopicPartition: Int64], topicIDs: [TopicPartition: UUID] = [:],
+        leaderEpochs: [TopicPartition: Int64] = [:], in directory: String, _ fileSystem: any FileSystem, sync: Bool
     ) throws(FileError) {
         let lines = offsets.map { id, offset in
             let line = "\(id.topic) \(id.partition) \(offset)"
             guard let topicID = topicIDs[id] else { return line }
-            return "\(line) \(topicID)"
+            guard let leaderEpoch = leaderEpochs[id] else { return "\(line) \(topicID)" }
+            return "\(line) \(topicID) \(leaderEpoch)"
         }
         try fileSystem.replace(
             "\(directory)/\(rawValue)", with: TextCheckpoint.encode(lines.sorted()),

@@ -42,7 +42,10 @@ public struct BrokerDirectory: Sendable {
             try BrokerDirectory.read(checkpoint, in: directory.path, for: found.partitions, fileSystem)
         }
         recoveryPoints = try read(.recoveryPoint) ?? [:]
-        recoveryEpochs = try read(.recoveryEpoch) ?? [:]
+        let separateEpochs = try read(.recoveryEpoch) ?? [:]
+        let epochsOfRecoveryPoints = try OffsetCheckpoint.recoveryPoint.leaderEpochs(
+            in: directory.path, for: found.partitions, fileSystem)
+        recoveryEpochs = separateEpochs.merging(epochsOfRecoveryPoints) { _, ofRecoveryPoint in ofRecoveryPoint }
         let starts = try read(.logStartOffset)
         logStartOffsets = starts ?? [:]
         areLogStartsKnown = starts != nil

@@ -59,7 +59,11 @@ struct CheckpointFiles {
         highWatermarks[id] = checkpoint.highWatermark
         cleanedOffsets[id] = checkpoint.cleanedOffset > 0 ? checkpoint.cleanedOffset : nil
         deletedOffsets[id] = checkpoint.deletedOffset
-        recoveryEpochs[id] = checkpoint.recoveryEpoch.map { Int64($0.rawValue) }
+        let recoveryEpoch = checkpoint.recoveryEpoch.map { Int64($0.rawValue) }
+        if recoveryEpochs[id] != recoveryEpoch {
+            recoveryEpochs[id] = recoveryEpoch
+            durable[.recoveryPoint] = nil
+        }
         logStartOffsets[id] = checkpoint.logStartOffset
         isDirty = true
     }
@@ -85,7 +89,7 @@ struct CheckpointFiles {
             // It comes first, because the other files can make a restart drop segments.
             try write(.deletedOffset, deletedOffsets)
             try write(.recoveryEpoch, recoveryEpochs)
-            try write(.recoveryPoint, recoveryPoints)
+            try write(.recoveryPoint, recoveryPoints, leaderEpochs: recoveryEpochs)
             try write(.logStartOffset, logStartOffsets)
             try write(.highWatermark, highWatermarks)
             try write(.cleaner, cleanedOffsets)
@@ -103,12 +107,12 @@ struct CheckpointFiles {
     }
 
     /// Each new file costs the disk several writes, which the syncs of logs have to wait for.
-    private mutating func write(_ file: OffsetCheckpoint, _ offsets: [TopicPartition: Int64])
-        throws(FileError)
-    {
+    private mutating func write(
+        _ file: OffsetCheckpoint, _ offsets: [TopicPartition: Int64], leaderEpochs: [TopicPartition: Int64] = [:]
+    ) throws(FileError) {
         guard durable[file] != offsets else { return }
         durable[file] = nil
-        try file.write(offsets, topicIDs: topicIDs, in: path, fileSystem, sync: true)
+        try file.write(offsets, topicIDs: topicIDs, leaderEpochs: leaderEpochs, in: path, fileSystem, sync: true)
         durable[file] = offsets
     }
 }
