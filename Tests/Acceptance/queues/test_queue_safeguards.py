@@ -1,6 +1,7 @@
 """What the cluster refuses to do to a queue: another type, a reset under workers, more partitions under an order."""
 
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -12,6 +13,7 @@ from testkit.cli import call, run
 from testkit.http_api import Api, column, refusal
 from testkit.image_tools import link_tools
 from testkit.queues import acknowledge, numbers, offered, take
+from testkit.raw import Raw
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -21,7 +23,7 @@ CHANGES = [
     "delete-offsets workers --topic jobs",
     "delete workers --yes",
 ]
-INCONSISTENT_GROUP_PROTOCOL, GROUP_ID_NOT_FOUND = 23, 69
+INCONSISTENT_GROUP_PROTOCOL, NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND = 23, 68, 69
 
 
 @pytest.fixture
@@ -159,6 +161,28 @@ def test_a_group_is_in_use_while_an_http_worker_waits(broker):
         wait_until(lambda: is_in_use(broker, CHANGES[0]))
         assert all(is_in_use(broker, change) for change in CHANGES[1:])
         add(broker, [0])
+        assert numbers(waiting.result()["records"]) == [0]
+
+
+@pytest.mark.nightly
+def test_a_group_is_in_use_between_the_fetches_of_an_http_worker(broker):
+    def errors_of_deletions(end):
+        connection = Raw(broker)
+        errors = set()
+        while time.monotonic() < end:
+            errors.add(connection.call("DeleteGroups", 2, groupsNames=["workers"])["results"][0]["errorCode"])
+        return errors
+
+    call(broker, *CREATE)
+    client_count = 100
+    with ThreadPoolExecutor(client_count + 1) as pool:
+        waiting = pool.submit(Api(broker).post, "/topics/jobs/jobs", group="workers", waitMs=20_000)
+        wait_until(lambda: is_in_use(broker, CHANGES[0]))
+        # The worker fetches again each second.
+        end = time.monotonic() + 5
+        errors = set().union(*pool.map(errors_of_deletions, [end] * client_count))
+        add(broker, [0])
+        assert errors == {NON_EMPTY_GROUP}
         assert numbers(waiting.result()["records"]) == [0]
 
 

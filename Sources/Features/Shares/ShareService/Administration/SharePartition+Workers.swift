@@ -7,10 +7,12 @@ extension SharePartition {
 
     /// Finds out whether a worker without a session waits for records, or holds a lock.
     ///
-    /// A look at one instant could fall between two fetches of a waiting worker. So a new fetch counts too.
+    /// A look at one instant could fall between two fetches of a waiting worker. So a new fetch counts too. A fetch that waits
+    /// already counts at once, because it may end just before the observation does.
     func detectSessionlessWorkers(completion: @escaping (_ areActive: Bool) -> Void) {
         let earlierFetchCount = sessionlessFetchCount
         guard earlierFetchCount > 0 else { return completion(false) }
+        if hasWaitingFetches { return completion(true) }
         environment.loop.schedule(after: Self.observationTime) { [self] in
             let hasLocks = (records?.acquiredCount ?? 0) > 0
             completion(hasLocks || hasWaitingFetches || sessionlessFetchCount > earlierFetchCount)
