@@ -59,6 +59,8 @@ extension FileSystem {
     /// - Throws: if the temporary file cannot be written, synced or renamed.
     package func replace(_ path: String, with bytes: [UInt8], sync: Bool) throws(FileError) {
         let temporary = path + LogFiles.temporarySuffix
+        // A crash may have left this file. If it were reused without a sync, a power loss could give its old content the name.
+        if !sync { try removeIfPresent(temporary) }
         let file = try open(temporary, .replace)
         try file.writeAll(bytes, at: 0)
         if sync { try file.sync() }

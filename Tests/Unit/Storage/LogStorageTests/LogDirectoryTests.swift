@@ -46,6 +46,18 @@ struct LogDirectoryTests {
         }
     }
 
+    @Test func anUnsyncedReplacementNeverGetsTheContentOfALeftover() throws {
+        let leftover: [UInt8] = [1, 1, 1]
+        for seed in UInt64(1)...50 {
+            let disk = SimulatedFileSystem()
+            var generator = SeededGenerator(seed: seed)
+            try disk.replace("/file.tmp", with: leftover, sync: true)
+            try disk.syncDirectory("/")
+            try disk.replace("/file", with: [2, 2, 2], sync: false)
+            #expect(try disk.crash(using: &generator).readAll("/file") != leftover)
+        }
+    }
+
     @Test func aSecondOpeningIsRefused() throws {
         let first = try open()
         #expect(throws: LogDirectoryError.inUse(path: temporary.path)) { try open() }
