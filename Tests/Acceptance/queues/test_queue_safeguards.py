@@ -1,5 +1,6 @@
 """What the cluster refuses to do to a queue: another type, a reset under workers, more partitions under an order."""
 
+import random
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -170,16 +171,18 @@ def test_a_group_is_in_use_between_the_fetches_of_an_http_worker(broker):
         connection = Raw(broker)
         errors = set()
         while time.monotonic() < end:
+            # Otherwise all clients would ask at the same instants.
+            time.sleep(random.uniform(0, 0.25))
             errors.add(connection.call("DeleteGroups", 2, groupsNames=["workers"])["results"][0]["errorCode"])
         return errors
 
     call(broker, *CREATE)
-    client_count = 100
+    client_count = 300
     with ThreadPoolExecutor(client_count + 1) as pool:
         waiting = pool.submit(Api(broker).post, "/topics/jobs/jobs", group="workers", waitMs=20_000)
         wait_until(lambda: is_in_use(broker, CHANGES[0]))
         # The worker fetches again each second.
-        end = time.monotonic() + 5
+        end = time.monotonic() + 8
         errors = set().union(*pool.map(errors_of_deletions, [end] * client_count))
         add(broker, [0])
         assert errors == {NON_EMPTY_GROUP}
