@@ -625,7 +625,8 @@ def test_a_search_looks_into_records_with_schemas_and_counts_those_it_cannot_dec
         {"text": "unknown"},
     ]
     assert [column(api.search(name, **each), "offset") for each in searches] == [[1], [1], [1], [0], [2]]
-    assert api.post(f"/topics/{name}/search", where=["attempts=3"])["coverage"]["undecoded"] == 1
+    steps = api.steps("POST", f"/topics/{name}/search", where=["attempts=3"])
+    assert sum(column(column(steps, "coverage"), "undecoded")) == 1
 
 
 def test_a_value_that_is_almost_json_is_found_or_counted_as_undecoded(api, name):
