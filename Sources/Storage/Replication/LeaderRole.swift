@@ -125,10 +125,17 @@ public struct LeaderRole: Sendable {
 
     /// Whether the logs of all followers that may be elected start at this offset, or behind it.
     public func haveFollowersDeleted(before offset: Int64) -> Bool {
-        followers.allSatisfy { follower in
-            let isCandidate = holdsBackHighWatermark(follower.node) || eligibleLeaderReplicas.contains(follower.node)
-            return follower.logStartOffset >= offset || !isCandidate
-        }
+        followers.allSatisfy { $0.logStartOffset >= offset || !mayBeElected($0.node) }
+    }
+
+    /// Whether the follower's log is known to agree with the leader's: it may be elected, or has been compared in this leader epoch.
+    public func isKnownToAgree(_ node: NodeID) -> Bool {
+        let hasBeenCompared = followers.contains { $0.node == node && $0.durableOffset >= 0 }
+        return hasBeenCompared || mayBeElected(node)
+    }
+
+    private func mayBeElected(_ node: NodeID) -> Bool {
+        holdsBackHighWatermark(node) || eligibleLeaderReplicas.contains(node)
     }
 
     /// Whether a follower has what it needs to join the in-sync replicas.

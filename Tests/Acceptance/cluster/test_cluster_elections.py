@@ -8,6 +8,7 @@ from confluent_kafka import ElectionType, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from testkit.cli import run
+from testkit.clients import delete_records
 from testkit.clusters import SHORT_DEMOTIONS, Cluster
 from testkit.replicated_topic import create, expect, write
 from testkit.waiting import wait_until
@@ -39,12 +40,6 @@ def stop_and_set_back(cluster, undone):
     assert [broker.stop() for broker in reversed(cluster.brokers)] == [0, 0, 0]
     shutil.rmtree(first.data)
     shutil.move(cluster.directory / "snapshot", first.data)
-
-
-def delete_records(server, before):
-    admin = AdminClient({"bootstrap.servers": server.address})
-    [deletion] = admin.delete_records([TopicPartition("t", 0, before)]).values()
-    deletion.result()
 
 
 def stored_offsets(server):
@@ -82,7 +77,7 @@ def test_a_broker_with_a_new_disk_and_an_election_do_not_wait_for_each_other(clu
 
 @pytest.mark.nightly
 def test_deleted_records_do_not_come_back(cluster):
-    stop_and_set_back(cluster, lambda: delete_records(cluster, before=98))
+    stop_and_set_back(cluster, lambda: delete_records(cluster, "t", before=98))
     cluster.start(cluster.brokers)
     cluster.heal()
     assert stored_offsets(cluster) == [98, 99]
@@ -153,24 +148,43 @@ def test_an_unclean_election_takes_the_longest_log(cluster):
 
 
 @pytest.mark.nightly
-def test_a_follower_returns_whose_deleted_records_the_unclean_leader_never_had(cluster):
+@pytest.mark.parametrize("leader_start", [0, 120])
+def test_a_follower_returns_whose_deleted_records_the_unclean_leader_never_had(cluster, leader_start):
     first, second, third = cluster.brokers
     assert [third.stop(), second.stop()] == [0, 0]
     write(first, range(100, 120))
     write(first, range(120, 200))
+    delete_records(first, "t", before=leader_start)
     assert first.stop() == 0
     second.start()
     elect_uncleanly(second)
     write(second, range(1100, 1120))
     write(second, range(1120, 1150))
-    delete_records(second, before=120)
+    delete_records(second, "t", before=120)
     assert second.stop() == 0
     first.start()
     elect_uncleanly(first)
     cluster.start([second, third])
     cluster.heal()
     assert [third.stop(), first.stop()] == [0, 0]
-    assert stored_offsets(second) == list(range(120, 200))
+    assert stored_offsets(second) == list(range(leader_start, 200))
+
+
+@pytest.mark.nightly
+def test_a_former_leader_does_not_spread_its_log_start_after_an_unclean_election(cluster):
+    first, second, third = cluster.brokers
+    assert [third.stop(), second.stop()] == [0, 0]
+    write(first, range(1100, 1150))
+    delete_records(first, "t", before=150)
+    assert first.stop() == 0
+    second.start()
+    elect_uncleanly(second)
+    write(second, range(100, 150))
+    write(second, range(150, 200))
+    cluster.start([first, third])
+    cluster.heal()
+    assert [third.stop(), second.stop()] == [0, 0]
+    assert stored_offsets(first) == list(range(200))
 
 
 @pytest.mark.nightly

@@ -136,8 +136,24 @@ public struct PartitionReader {
             }
         }
         if follower != nil, hosted.tiering.sendsToBucket(follower: wanted) { return .offsetMovedToTieredStorage }
+        if let follower, mayHaveDeletedOtherRecords(follower) {
+            diverging = .init(epoch: LeaderEpoch.unknown.rawValue, endOffset: log.logStartOffset)
+            return nil
+        }
         return wanted.fetchOffset < log.logStartOffset || wanted.fetchOffset > log.logEndOffset
             ? .offsetOutOfRange : nil
+    }
+
+    /// Whether the follower's log starts behind the leader's, and has no record whose epoch could be compared.
+    /// It then has to begin again at the leader's start. Otherwise:
+    ///
+    /// 1. Leader A is the only in-sync replica. It accepts the offsets 100 to 149, deletes all its records, and fails.
+    /// 2. B is elected uncleanly, and gives these offsets to other records. A returns, and fetches from offset 150.
+    /// 3. A is elected. The other replicas adopt its start, and delete records that nobody has asked to delete.
+    private func mayHaveDeletedOtherRecords(_ follower: NodeID) -> Bool {
+        let isEmpty = wanted.fetchOffset == wanted.logStartOffset
+        guard isEmpty, wanted.lastFetchedEpoch < 0, wanted.logStartOffset > log.logStartOffset else { return false }
+        return hosted.replica.leadership?.isKnownToAgree(follower) == false
     }
 
     private func readRecords(upTo bound: Int64, into fetched: inout FetchedPartition) -> PendingRead? {
