@@ -29,16 +29,17 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
     /// No log can reach this offset; a checkpoint with a larger one is damaged.
     static let offsetLimit: Int64 = 1 << 62
 
-    private struct Line {
-        let offset: Int64
-        var topicID: UUID?
-        var leaderEpoch: Int64?
+    /// What a checkpoint says about one partition.
+    public struct Line: Sendable {
+        public let offset: Int64
+        /// nil below format level 3.
+        public fileprivate(set) var topicID: UUID?
+        /// The leader epoch of the record before a recovery point; nil in other files, and on lines without a topic id.
+        public fileprivate(set) var leaderEpoch: Int64?
     }
 
-    /// Empty if there is no such file; nil if its content is not a whole checkpoint, or has an offset that no log can
-    /// have.
+    /// The offsets of `lines`.
     ///
-    /// - Parameter partitions: those of the directory. The lines that other topics of their names have left are left out.
     /// - Throws: if the file exists and cannot be read.
     public func read(
         in directory: String, for partitions: [PartitionDirectory] = [], _ fileSystem: any FileSystem
@@ -46,25 +47,12 @@ public enum OffsetCheckpoint: String, Sendable, CaseIterable {
         try lines(in: directory, for: partitions, fileSystem)?.mapValues(\.offset)
     }
 
-    /// The topic ids of the lines that `read` returns, where they have one.
+    /// Empty if there is no such file; nil if its content is not a whole checkpoint, or has an offset that no log can
+    /// have.
     ///
+    /// - Parameter partitions: those of the directory. The lines that other topics of their names have left are left out.
     /// - Throws: if the file exists and cannot be read.
-    public func topicIDs(
-        in directory: String, for partitions: [PartitionDirectory], _ fileSystem: any FileSystem
-    ) throws(FileError) -> [TopicPartition: UUID] {
-        try lines(in: directory, for: partitions, fileSystem)?.compactMapValues(\.topicID) ?? [:]
-    }
-
-    /// The leader epochs of the lines that `read` returns, where they have one.
-    ///
-    /// - Throws: if the file exists and cannot be read.
-    public func leaderEpochs(
-        in directory: String, for partitions: [PartitionDirectory], _ fileSystem: any FileSystem
-    ) throws(FileError) -> [TopicPartition: Int64] {
-        try lines(in: directory, for: partitions, fileSystem)?.compactMapValues(\.leaderEpoch) ?? [:]
-    }
-
-    private func lines(
+    public func lines(
         in directory: String, for partitions: [PartitionDirectory], _ fileSystem: any FileSystem
     ) throws(FileError) -> [TopicPartition: Line]? {
         guard let bytes = try fileSystem.readAll("\(directory)/\(rawValue)") else { return [:] }

@@ -59,8 +59,9 @@ extension Log {
         let epoch = origin == .mirror ? leaderEpoch : LeaderEpoch(header.partitionLeaderEpoch)
         if epoch > leaderEpoch { return .wrongLeaderEpoch }
         guard let latest = epochs.latest, epoch < latest.epoch else { return nil }
+        guard origin == .replication else { return .wrongLeaderEpoch }
         let areAllRecordsDeleted = logStartOffset == logEndOffset
-        return origin == .replication && areAllRecordsDeleted ? .divergesFromDeletedRecords : .wrongLeaderEpoch
+        return areAllRecordsDeleted ? .divergesFromDeletedRecords : .wrongLeaderEpoch
     }
 
     private func limits(_ header: RecordBatchHeader, _ origin: AppendOrigin) -> AppendError? {

@@ -39,12 +39,15 @@ public struct BrokerDirectory: Sendable {
         self.directory = directory
         let found = try directory.partitions()
         func read(_ checkpoint: OffsetCheckpoint) throws(FileError) -> [TopicPartition: Int64]? {
-            try BrokerDirectory.read(checkpoint, in: directory.path, for: found.partitions, fileSystem)
+            let lines = try Self.lines(of: checkpoint, in: directory.path, for: found.partitions, fileSystem)
+            return lines?.mapValues(\.offset)
         }
-        recoveryPoints = try read(.recoveryPoint) ?? [:]
+        let pointLines =
+            try Self.lines(of: .recoveryPoint, in: directory.path, for: found.partitions, fileSystem) ?? [:]
+        recoveryPoints = pointLines.mapValues(\.offset)
+        checkpointedTopicIDs = pointLines.compactMapValues(\.topicID)
         let separateEpochs = try read(.recoveryEpoch) ?? [:]
-        let epochsOfRecoveryPoints = try OffsetCheckpoint.recoveryPoint.leaderEpochs(
-            in: directory.path, for: found.partitions, fileSystem)
+        let epochsOfRecoveryPoints = pointLines.compactMapValues(\.leaderEpoch)
         recoveryEpochs = separateEpochs.merging(epochsOfRecoveryPoints) { _, ofRecoveryPoint in ofRecoveryPoint }
         let starts = try read(.logStartOffset)
         logStartOffsets = starts ?? [:]
@@ -52,8 +55,6 @@ public struct BrokerDirectory: Sendable {
         highWatermarks = try read(.highWatermark) ?? [:]
         cleanedOffsets = try read(.cleaner) ?? [:]
         deletedOffsets = try read(.deletedOffset)
-        checkpointedTopicIDs = try OffsetCheckpoint.recoveryPoint.topicIDs(
-            in: directory.path, for: found.partitions, fileSystem)
         for path in found.deleted { try directory.removeDeleted(path) }
         arriving = found.arriving
         partitions = Dictionary(
@@ -114,12 +115,12 @@ public struct BrokerDirectory: Sendable {
     }
 
     /// nil if there is no such checkpoint, or it cannot be read, which an operator has to know.
-    private static func read(
-        _ checkpoint: OffsetCheckpoint, in path: String, for partitions: [PartitionDirectory],
+    private static func lines(
+        of checkpoint: OffsetCheckpoint, in path: String, for partitions: [PartitionDirectory],
         _ fileSystem: any FileSystem
-    ) throws(FileError) -> [TopicPartition: Int64]? {
+    ) throws(FileError) -> [TopicPartition: OffsetCheckpoint.Line]? {
         guard try checkpoint.exists(in: path, fileSystem) else { return nil }
-        if let offsets = try checkpoint.read(in: path, for: partitions, fileSystem) { return offsets }
+        if let lines = try checkpoint.lines(in: path, for: partitions, fileSystem) { return lines }
         Logger(label: "log").error(
             "a checkpoint cannot be read: what it said is found out again from the logs",
             metadata: ["file": "\(path)/\(checkpoint.rawValue)"])

@@ -62,6 +62,7 @@ struct CheckpointFiles {
         let recoveryEpoch = checkpoint.recoveryEpoch.map { Int64($0.rawValue) }
         if recoveryEpochs[id] != recoveryEpoch {
             recoveryEpochs[id] = recoveryEpoch
+            // The line of the recovery point has the epoch too, so it is outdated even if its offset has stayed.
             durable[.recoveryPoint] = nil
         }
         logStartOffsets[id] = checkpoint.logStartOffset

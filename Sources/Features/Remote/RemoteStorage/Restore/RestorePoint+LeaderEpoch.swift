@@ -9,11 +9,10 @@ extension RestorePoint {
     /// The leader epoch for a restored partition. It is above all epochs that the partition may have had since this point.
     ///
     /// A single broker takes its epochs from the clock when it restarts, and a cluster may have shrunk to one after the point.
-    /// So the result is `skippedEpochs` above the clock's epoch. It does not depend on the point, so that each restore gets a
-    /// higher epoch than the one before. Otherwise consumers would not notice that the log is shorter again.
+    /// So the result is at least `skippedEpochs` above the clock's present epoch. A second restore of the same point thus gets a
+    /// higher epoch than the first. Otherwise consumers would not notice that the log is shorter again.
     ///
-    /// The exception is a point that was made soon after a restore, while the epoch was still ahead of the clock.
-    /// The result keeps that distance.
+    /// A point that was made soon after a restore has an epoch that was ahead of the clock. That distance is added.
     ///
     /// - Parameter epoch: the leader epoch at this point.
     func leaderEpoch(after epoch: LeaderEpoch, now: WallTime) -> LeaderEpoch {

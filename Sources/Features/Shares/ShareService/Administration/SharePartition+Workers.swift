@@ -7,8 +7,8 @@ extension SharePartition {
 
     /// Finds out whether a worker without a session waits for records, or holds a lock.
     ///
-    /// A look at one instant could fall between two fetches of a waiting worker. So a new fetch counts too. A fetch that waits
-    /// already counts at once, because it may end just before the observation does.
+    /// A look at one instant could fall between two fetches of a waiting worker. So the partition is observed for a while.
+    /// A fetch counts if it is waiting at the start or at the end of that time, or if it arrives in between.
     func detectSessionlessWorkers(completion: @escaping (_ areActive: Bool) -> Void) {
         let earlierFetchCount = sessionlessFetchCount
         guard earlierFetchCount > 0 else { return completion(false) }
