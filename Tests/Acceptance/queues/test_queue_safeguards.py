@@ -176,17 +176,20 @@ def test_a_group_is_in_use_between_the_fetches_of_an_http_worker(broker):
             errors.add(connection.call("DeleteGroups", 2, groupsNames=["workers"])["results"][0]["errorCode"])
         return errors
 
+    def fetch_jobs():
+        return Api(broker).post("/topics/jobs/jobs", group="workers", waitMs=20_000)["records"]
+
     call(broker, *CREATE)
     client_count = 300
     with ThreadPoolExecutor(client_count + 1) as pool:
-        waiting = pool.submit(Api(broker).post, "/topics/jobs/jobs", group="workers", waitMs=20_000)
+        waiting = pool.submit(wait_until, fetch_jobs, interval=0)
         wait_until(lambda: is_in_use(broker, CHANGES[0]))
         # The worker fetches again each second.
         end = time.monotonic() + 8
-        errors = set().union(*pool.map(errors_of_deletions, [end] * client_count))
+        errors_by_client = list(pool.map(errors_of_deletions, [end] * client_count))
         add(broker, [0])
-        assert errors == {NON_EMPTY_GROUP}
-        assert numbers(waiting.result()["records"]) == [0]
+        assert set().union(*errors_by_client) == {NON_EMPTY_GROUP}
+        assert numbers(waiting.result()) == [0]
 
 
 def test_starting_a_group_keeps_the_positions_that_workers_have_taken(broker, queue):
