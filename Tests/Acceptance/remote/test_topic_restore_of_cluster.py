@@ -88,7 +88,7 @@ def cluster(request, tmp_path):
 
 
 def make_point(cluster):
-    return backups.checkpoint(cluster)["point"]
+    return json.loads(cluster.call("remote", "checkpoint", "--json"))["point"]
 
 
 @contextlib.contextmanager
