@@ -209,7 +209,11 @@ struct BadDayTests {
     }
 
     @Test func aCancelledSendIsWrittenOnlyOnceItIsBuffered() async throws {
-        try await FaultyProxy.run(configure: { $0.producer.bufferBytes = 1 }) { test, proxy in
+        let configure = { (configuration: inout KafkaClient.Configuration) in
+            configuration.producer.bufferBytes = 1
+            configuration.closeTimeout = .milliseconds(100)
+        }
+        try await FaultyProxy.run(configure: configure) { test, proxy in
             let closing = await proxy.cancel(during: .produce) {
                 try await test.client.withProducer { producer in
                     await withDiscardingTaskGroup { group in
@@ -256,7 +260,7 @@ struct BadDayTests {
         ApiKey.initProducerId, .joinGroup, .fetch, .txnOffsetCommit, .endTxn, .offsetCommit,
     ])
     func cancellationEndsEveryCall(key: ApiKey) async throws {
-        try await FaultyProxy.run { test, proxy in
+        try await FaultyProxy.run(configure: { $0.closeTimeout = .milliseconds(100) }) { test, proxy in
             let error = await proxy.cancel(during: key) { try await Self.copyOneRecord(test, .classic) }
             // Only a commit that cannot be finished is an error of its own.
             #expect(key == .endTxn ? (error as? KafkaError)?.isInDoubt == true : error is CancellationError)

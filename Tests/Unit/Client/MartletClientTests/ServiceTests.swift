@@ -46,7 +46,8 @@ struct ServiceTests {
             ]
             #expect(recorder.values.value == expected)
             let events = recorder.events.value
-            #expect(events.map(\.level) == [.error, .info] && events[1].metadata["partitions"] == "\(test[0])")
+            try #require(events.map(\.level) == [.error, .info], "the events were \(events)")
+            #expect(events[1].metadata["partitions"] == "\(test[0])")
         }
     }
 }

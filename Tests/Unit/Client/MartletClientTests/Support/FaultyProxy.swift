@@ -32,7 +32,6 @@ final class FaultyProxy: Sendable {
             proxy.broker.stop()
         }
         var configuration = KafkaClient.Configuration(bootstrapServers: proxy.port.address)
-        configuration.closeTimeout = .milliseconds(100)
         configuration.logHandler = Recorder()
         configure(&configuration)
         try await Fixture.run(configuration, partitions: partitions) { try await body($0, proxy) }
