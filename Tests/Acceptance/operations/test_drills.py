@@ -24,6 +24,10 @@ FINISH = "martlet cluster finish production"
 RESET = "martlet etcd reset production"
 # Without a terminal, the option takes the place of the operator's answer.
 CONFIRMED_RESET = f"{RESET} --yes"
+SYSTEMCTL_WITH_LATE_DATA = """#!/bin/sh
+if [ "$*" = "stop martlet-etcd" ] && [ -d /late ]; then mv -T /late /var/lib/martlet-etcd; fi
+exec /usr/bin/systemctl "$@"
+"""
 
 
 def documented(page, heading):
@@ -388,3 +392,15 @@ def test_mistakes_and_interruptions_of_the_set_up(workstation):
     run(f"ssh root@{M2} mv /kept /var/lib/martlet-etcd")
     run(f"martlet machine replace production {M4} {M2}; {install(M2)}; {FINISH}")
     assert run("martlet consume kept --from beginning --until-end 2>/dev/null") == "one\n"
+
+
+def test_an_installation_keeps_the_data_that_its_member_gets_after_the_plan(workstation):
+    """A member that a killed installation has started can write its data at any moment until it is stopped."""
+    run = workstation.run
+    run("; ".join([INIT, *map(install, FIRST_HOSTS), FINISH]))
+    run(f"ssh root@{M3} 'systemctl stop martlet-etcd; mv /var/lib/martlet-etcd /late'")
+    systemctl = workstation.machines[M3].root / "usr/local/bin/systemctl"
+    systemctl.write_text(SYSTEMCTL_WITH_LATE_DATA)
+    systemctl.chmod(0o755)
+    assert "gets its data from the others" in run(install(M3, "--timeout 1m"))
+    run(FINISH)

@@ -124,7 +124,7 @@ struct EtcdMemberInstallation {
         try MachinePaths.installation.remove(Self.firstStartSettings)
         try target.copy([EtcdAccess.authority, ClusterDirectory.memberCertificate], from: source.files)
         try target.write(serviceSettings, to: Self.settings)
-        switch action {
+        switch actionAfterStop {
         case .keep:
             try service.start()
         case .form:
@@ -137,6 +137,13 @@ struct EtcdMemberInstallation {
         }
         try target.write(name, to: Self.startedMember)
     }
+
+    /// The planned action, unless the member has got data since the plan was made. Otherwise:
+    ///
+    /// 1. An installation starts the member and is killed. The next one finds no data yet, and plans to join.
+    /// 2. The member writes its data. The installation takes it for a predecessor, removes it from etcd, and adds a new one.
+    /// 3. The service starts with the data of the removed member, and ends. Each further installation keeps that data.
+    private var actionAfterStop: Action { hasData ? .keep : action }
 
     /// Makes etcd expect this member, and returns all members as `NAME=URL`. The predecessor goes first, since a majority of four
     /// members would need one of the two that do not run.
