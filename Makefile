@@ -93,14 +93,17 @@ PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -X
 # Not optimized, but compiled a module at a time as a release is, which is faster than a debug build.
 SANITIZED := --build-tests -c release $(ONE_PASS) $(NO_SELF_CHECKS) -Xswiftc -Onone -Xswiftc -enable-testing -Xswiftc -gline-tables-only --no-color-diagnostics
 COMMIT_SOURCE := Sources/System/CProgram/commit.c
+# At the end of each build, SwiftPM removes its link "release" and creates it again. Tests that run beside a build must
+# not reach the binary through that link.
+LINK_RESOLVED := ln --symbolic --force --no-dereference --relative
 
 build-development: toolchain build-packages commit ## Build .build/bin/martlet, which "run" and "test" share
 	$(BUILD_DEVELOPMENT) --product martlet
-	@ln -sfn development/release .build/bin
+	@$(LINK_RESOLVED) .build/development/release .build/bin
 
 build: toolchain build-packages commit $(STATIC_LIBSTDCXX) ## Build the release, .build/release/martlet, for packages and benchmarks
 	$(SWIFT_BUILD) $(RELEASE) --product martlet
-	@ln -sfn optimized/release .build/release
+	@$(LINK_RESOLVED) .build/optimized/release .build/release
 
 $(STATIC_LIBSTDCXX): | build-packages
 	mkdir -p $(@D)
@@ -108,7 +111,7 @@ $(STATIC_LIBSTDCXX): | build-packages
 
 build-tests: toolchain build-packages commit
 	$(BUILD_DEVELOPMENT) --build-tests
-	@ln -sfn development/release .build/bin
+	@$(LINK_RESOLVED) .build/development/release .build/bin
 
 build-address build-thread: build-%: toolchain build-packages
 	MARTLET_BUILD=$* $(SWIFT_BUILD) $(SANITIZED) --sanitize=$* --scratch-path .build/$*
