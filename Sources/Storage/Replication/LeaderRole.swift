@@ -123,14 +123,19 @@ public struct LeaderRole: Sendable {
         }?.node
     }
 
-    /// Whether the logs of all followers that may be elected start at this offset, or behind it.
+    /// Whether the logs of all followers that may be elected start at this offset, or at a higher one.
     public func haveFollowersDeleted(before offset: Int64) -> Bool {
         followers.allSatisfy { $0.logStartOffset >= offset || !mayBeElected($0.node) }
     }
 
     /// Whether the follower's log is known to agree with the leader's: it may be elected, or has been compared in this leader epoch.
-    public func isKnownToAgree(_ node: NodeID) -> Bool {
-        let hasBeenCompared = followers.contains { $0.node == node && $0.durableOffset >= 0 }
+    ///
+    /// - Parameter brokerEpoch: the registration with which the follower fetches. A comparison counts only for the same one,
+    ///   because the broker may have restarted with an older copy of its disk.
+    public func isKnownToAgree(_ node: NodeID, brokerEpoch: BrokerEpoch) -> Bool {
+        let hasBeenCompared = followers.contains {
+            $0.node == node && $0.brokerEpoch == brokerEpoch && $0.durableOffset >= 0
+        }
         return hasBeenCompared || mayBeElected(node)
     }
 

@@ -8,8 +8,8 @@ from confluent_kafka import ElectionType, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from testkit.cli import run
-from testkit.clients import delete_records
 from testkit.clusters import SHORT_DEMOTIONS, Cluster
+from testkit.mirrors import delete_records
 from testkit.replicated_topic import create, expect, write
 from testkit.waiting import wait_until
 
@@ -29,6 +29,11 @@ def cluster(tmp_path, request):
         yield cluster
 
 
+def set_back(broker, snapshot):
+    shutil.rmtree(broker.data)
+    shutil.move(snapshot, broker.data)
+
+
 def stop_and_set_back(cluster, undone):
     """Stops the first broker last, and gives it the directory that it had before `undone` was called."""
     first = cluster.brokers[0]
@@ -38,8 +43,7 @@ def stop_and_set_back(cluster, undone):
     cluster.heal()
     undone()
     assert [broker.stop() for broker in reversed(cluster.brokers)] == [0, 0, 0]
-    shutil.rmtree(first.data)
-    shutil.move(cluster.directory / "snapshot", first.data)
+    set_back(first, snapshot=cluster.directory / "snapshot")
 
 
 def stored_offsets(server):
@@ -77,7 +81,10 @@ def test_a_broker_with_a_new_disk_and_an_election_do_not_wait_for_each_other(clu
 
 @pytest.mark.nightly
 def test_deleted_records_do_not_come_back(cluster):
-    stop_and_set_back(cluster, lambda: delete_records(cluster, "t", before=98))
+    def has_leader_deleted():
+        return any(delete_records(broker, "t", before=98) == 0 for broker in cluster.brokers)
+
+    stop_and_set_back(cluster, lambda: wait_until(has_leader_deleted))
     cluster.start(cluster.brokers)
     cluster.heal()
     assert stored_offsets(cluster) == [98, 99]
@@ -154,13 +161,13 @@ def test_a_follower_returns_whose_deleted_records_the_unclean_leader_never_had(c
     assert [third.stop(), second.stop()] == [0, 0]
     write(first, range(100, 120))
     write(first, range(120, 200))
-    delete_records(first, "t", before=leader_start)
+    assert delete_records(first, "t", before=leader_start) == 0
     assert first.stop() == 0
     second.start()
     elect_uncleanly(second)
     write(second, range(1100, 1120))
     write(second, range(1120, 1150))
-    delete_records(second, "t", before=120)
+    assert delete_records(second, "t", before=120) == 0
     assert second.stop() == 0
     first.start()
     elect_uncleanly(first)
@@ -171,18 +178,25 @@ def test_a_follower_returns_whose_deleted_records_the_unclean_leader_never_had(c
 
 
 @pytest.mark.nightly
-def test_a_former_leader_does_not_spread_its_log_start_after_an_unclean_election(cluster):
+@pytest.mark.parametrize("is_set_back", [False, True])
+def test_a_former_leader_does_not_spread_its_log_start_after_an_unclean_election(cluster, is_set_back):
     first, second, third = cluster.brokers
     assert [third.stop(), second.stop()] == [0, 0]
     write(first, range(1100, 1150))
-    delete_records(first, "t", before=150)
+    assert delete_records(first, "t", before=150) == 0
     assert first.stop() == 0
+    shutil.copytree(first.data, cluster.directory / "snapshot")
     second.start()
     elect_uncleanly(second)
     write(second, range(100, 150))
     write(second, range(150, 200))
     cluster.start([first, third])
     cluster.heal()
+    if is_set_back:
+        assert first.stop() == 0
+        set_back(first, snapshot=cluster.directory / "snapshot")
+        first.start()
+        cluster.heal()
     assert [third.stop(), second.stop()] == [0, 0]
     assert stored_offsets(first) == list(range(200))
 

@@ -36,6 +36,11 @@ extension HostedPartition {
     }
 }
 
+extension FetchPartition {
+    /// Whether the follower that fetches has no record.
+    var isFromEmptyLog: Bool { fetchOffset == logStartOffset }
+}
+
 /// One look at a partition for a fetch: the checks of Kafka's leader in their order, then whole batches up to the
 /// offset at which the client has to stop.
 public struct PartitionReader {
@@ -137,6 +142,7 @@ public struct PartitionReader {
         }
         if follower != nil, hosted.tiering.sendsToBucket(follower: wanted) { return .offsetMovedToTieredStorage }
         if let follower, mayHaveDeletedOtherRecords(follower) {
+            // The unknown epoch tells the follower that the logs have nothing in common, so it begins again at this offset.
             diverging = .init(epoch: LeaderEpoch.unknown.rawValue, endOffset: log.logStartOffset)
             return nil
         }
@@ -144,16 +150,16 @@ public struct PartitionReader {
             ? .offsetOutOfRange : nil
     }
 
-    /// Whether the follower's log starts behind the leader's, and has no record whose epoch could be compared.
+    /// Whether the follower's log starts at a higher offset than the leader's, and has no record whose epoch could be compared.
     /// It then has to begin again at the leader's start. Otherwise:
     ///
     /// 1. Leader A is the only in-sync replica. It accepts the offsets 100 to 149, deletes all its records, and fails.
     /// 2. B is elected uncleanly, and gives these offsets to other records. A returns, and fetches from offset 150.
     /// 3. A is elected. The other replicas adopt its start, and delete records that nobody has asked to delete.
     private func mayHaveDeletedOtherRecords(_ follower: NodeID) -> Bool {
-        let isEmpty = wanted.fetchOffset == wanted.logStartOffset
-        guard isEmpty, wanted.lastFetchedEpoch < 0, wanted.logStartOffset > log.logStartOffset else { return false }
-        return hosted.replica.leadership?.isKnownToAgree(follower) == false
+        guard wanted.isFromEmptyLog, wanted.lastFetchedEpoch < 0 else { return false }
+        guard wanted.logStartOffset > log.logStartOffset else { return false }
+        return hosted.replica.leadership?.isKnownToAgree(follower, brokerEpoch: options.replicaEpoch) == false
     }
 
     private func readRecords(upTo bound: Int64, into fetched: inout FetchedPartition) -> PendingRead? {

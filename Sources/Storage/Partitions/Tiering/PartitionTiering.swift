@@ -90,8 +90,7 @@ public struct PartitionTiering {
             return false
         }
         guard log.hasRemoteRecords || isEnabled else { return false }
-        let isEmpty = wanted.fetchOffset == wanted.logStartOffset
-        return isEmpty || wanted.fetchOffset < log.localStartOffset
+        return wanted.isFromEmptyLog || wanted.fetchOffset < log.localStartOffset
     }
 
     /// Whether a restart at the end of the tier would change nothing.

@@ -76,15 +76,16 @@ import Testing
 
     @Test func aFollowerAgreesOnceItHasBeenComparedOrIfItMayBeElected() {
         var role = LeaderRole(assignment(0), node: 1, logEndOffset: 10, now: 0)
-        #expect(!role.isKnownToAgree(2))
+        #expect(!role.isKnownToAgree(2, brokerEpoch: BrokerEpoch(7)))
         var eligible = assignment(1)
         eligible.eligibleLeaderReplicas = [2]
         role.apply(eligible, now: 0)
-        #expect(role.isKnownToAgree(2))
+        #expect(role.isKnownToAgree(2, brokerEpoch: BrokerEpoch(7)))
         role.apply(assignment(2), now: 0)
-        #expect(!role.isKnownToAgree(2))
+        #expect(!role.isKnownToAgree(2, brokerEpoch: BrokerEpoch(7)))
         role.fetched(2, BrokerEpoch(7), from: 0, logStartOffset: 0, logEndOffset: 10, now: 0)
-        #expect(role.isKnownToAgree(2))
+        #expect(role.isKnownToAgree(2, brokerEpoch: BrokerEpoch(7)))
+        #expect(!role.isKnownToAgree(2, brokerEpoch: BrokerEpoch(8)))
     }
 
     /// Broker 1 was elected while it wrote the records from 6 on as a follower, and that write fails.
