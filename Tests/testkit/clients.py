@@ -94,13 +94,6 @@ def create_topic(broker, name, partitions=1, replicas=1, **settings):
     admin.create_topics([topic])[name].result(30)
 
 
-def delete_records(broker, topic, before):
-    """Deletes the records of partition 0 before this offset."""
-    admin = AdminClient({"bootstrap.servers": broker.address})
-    [deletion] = admin.delete_records([TopicPartition(topic, 0, before)]).values()
-    deletion.result(60)
-
-
 class Client:
     sets_timestamps = True
     # So many records are not acknowledged yet when batches of them are certainly under way.

@@ -295,7 +295,7 @@ struct BadDayTests {
 
     /// Any outcome is right but a trap, an error of another type, or a call that cancellation does not end.
     @Test(arguments: TestSettings.cases(0..<UInt64(20), quick: 1)) func nonsenseIsSurvived(round: UInt64) async throws {
-        try await FaultyProxy.run { test, proxy in
+        try await FaultyProxy.run(configure: { $0.closeTimeout = .milliseconds(100) }) { test, proxy in
             let generator = Locked(SeededGenerator(seed: TestSettings.seed &+ round))
             proxy.interfere { _, frame in .send(generator.change { Self.damaged(frame, &$0) }) }
             let tasks = (0..<16).map { number in
