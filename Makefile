@@ -94,7 +94,7 @@ PLANTABLE := -c release --scratch-path .build/planted -Xswiftc -DPLANTED_BUGS -X
 SANITIZED := --build-tests -c release $(ONE_PASS) $(NO_SELF_CHECKS) -Xswiftc -Onone -Xswiftc -enable-testing -Xswiftc -gline-tables-only --no-color-diagnostics
 COMMIT_SOURCE := Sources/System/CProgram/commit.c
 # At the end of each build, SwiftPM removes its link "release" and creates it again. Tests that run beside a build must
-# not reach the binary through that link.
+# not reach the binary through that link. With --relative, ln resolves the links in the path of its target.
 LINK_RESOLVED := ln --symbolic --force --no-dereference --relative
 
 build-development: toolchain build-packages commit ## Build .build/bin/martlet, which "run" and "test" share

@@ -24,6 +24,7 @@ FINISH = "martlet cluster finish production"
 RESET = "martlet etcd reset production"
 # Without a terminal, the option takes the place of the operator's answer.
 CONFIRMED_RESET = f"{RESET} --yes"
+# This systemctl gives the member of etcd its data, which waits in /late, just before it stops the member.
 SYSTEMCTL_WITH_LATE_DATA = """#!/bin/sh
 if [ "$*" = "stop martlet-etcd" ] && [ -d /late ]; then mv -T /late /var/lib/martlet-etcd; fi
 exec /usr/bin/systemctl "$@"
@@ -397,7 +398,10 @@ def test_mistakes_and_interruptions_of_the_set_up(workstation):
 def test_an_installation_keeps_the_data_that_its_member_gets_after_the_plan(workstation):
     """A member that a killed installation has started can write its data at any moment until it is stopped."""
     run = workstation.run
-    run("; ".join([INIT, *map(install, FIRST_HOSTS), FINISH]))
+    run(INIT)
+    for host in FIRST_HOSTS:
+        run(install(host))
+    run(FINISH)
     run(f"ssh root@{M3} 'systemctl stop martlet-etcd; mv /var/lib/martlet-etcd /late'")
     systemctl = workstation.machines[M3].root / "usr/local/bin/systemctl"
     systemctl.write_text(SYSTEMCTL_WITH_LATE_DATA)

@@ -29,7 +29,7 @@ struct EtcdMemberInstallation {
     private let name: String
     /// Whether the last member that had data on this machine is the one that the folder names.
     private let wasStarted: Bool
-    private var action = Action.keep
+    private var plannedAction = Action.keep
 
     /// Decides what to do, and changes nothing.
     init(_ source: MachineFolder, timeout: Interval) throws {
@@ -44,11 +44,11 @@ struct EtcdMemberInstallation {
         name = source.inventory.etcdMemberName(of: source.machine).description
         wasStarted = try target.readIfPresent(Self.startedMember) == name
         try service.checkPorts([ClusterInventory.Machine.etcdClientPort, ClusterInventory.Machine.etcdPeerPort])
-        action = try chooseAction()
+        plannedAction = try chooseAction()
     }
 
     var plan: String {
-        switch action {
+        switch plannedAction {
         case .keep: "the member of etcd gets its certificate, and keeps its data"
         case .form: "the member of etcd is started, and forms a new etcd with the others"
         case .join: "the member of etcd is started, and gets its data from the others"
@@ -121,10 +121,16 @@ struct EtcdMemberInstallation {
 
     func run() throws {
         if !hasData || !wasStarted { try service.stop() }
+        // The member may have got data between the plan and the stop. If the plan were carried out anyway:
+        //
+        // 1. An installation starts the member and is killed. The next one finds no data yet, and plans to join.
+        // 2. The member writes its data. The installation takes it for a predecessor, removes it from etcd, and adds a new one.
+        // 3. The service starts with the data of the removed member, and ends. Each further installation keeps that data.
+        let action = hasData ? Action.keep : plannedAction
         try MachinePaths.installation.remove(Self.firstStartSettings)
         try target.copy([EtcdAccess.authority, ClusterDirectory.memberCertificate], from: source.files)
         try target.write(serviceSettings, to: Self.settings)
-        switch actionAfterStop {
+        switch action {
         case .keep:
             try service.start()
         case .form:
@@ -137,13 +143,6 @@ struct EtcdMemberInstallation {
         }
         try target.write(name, to: Self.startedMember)
     }
-
-    /// The planned action, unless the member has got data since the plan was made. Otherwise:
-    ///
-    /// 1. An installation starts the member and is killed. The next one finds no data yet, and plans to join.
-    /// 2. The member writes its data. The installation takes it for a predecessor, removes it from etcd, and adds a new one.
-    /// 3. The service starts with the data of the removed member, and ends. Each further installation keeps that data.
-    private var actionAfterStop: Action { hasData ? .keep : action }
 
     /// Makes etcd expect this member, and returns all members as `NAME=URL`. The predecessor goes first, since a majority of four
     /// members would need one of the two that do not run.
