@@ -26,17 +26,21 @@ enum Segments {
         _ = requireSuccess("the disk fails") { try LogVerifier(directory.fileSystem).verify(partition: directory.path) }
 
         let isCompacted = choices.bit(7)
+        let wasStoppedCleanly = choices.bit(1)
         let point = choices.bit(2) ? baseOffset(recoveryPoint) : nil
         var log = recover(
-            directory, isCompacted: isCompacted, clean: choices.bit(1), point: point,
+            directory, isCompacted: isCompacted, clean: wasStoppedCleanly, point: point,
             start: choices.bit(3) ? baseOffset(recoveryPoint >> 4) : nil)
         guard let first = log else { return }
         _ = read(first)
         if choices.bit(4) { append(to: first) }
         let (start, end) = (first.logStartOffset, first.logEndOffset)
         let served = read(first)
+        // Without a recovery point, only the clean stop has shown that the sealed segments are durable. A start removes its
+        // marker, so a crash before the next checkpoint makes damage there look like a torn write (KNOWN-FAULTS.md).
+        let needsCheckpoint = wasStoppedCleanly && point == nil
         // Stopped, or killed before the checkpoint had the new end, or after.
-        let isStale = !choices.bit(5) && choices.bit(6)
+        let isStale = !choices.bit(5) && choices.bit(6) && !needsCheckpoint
         if !isStale { requireSuccess("a recovered log cannot be closed") { _ = try first.close()?.perform() } }
         log = recover(
             directory, isCompacted: isCompacted, clean: choices.bit(5), point: isStale ? point : end, start: start)
