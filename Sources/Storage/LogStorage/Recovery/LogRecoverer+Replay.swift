@@ -211,8 +211,11 @@ extension LogRecoverer {
                 if header.nextOffset > checksFrom {
                     let isValid = try walker.isChecksumValid(header)
                     guard isValid || PlantedBug.tailTrustedUnchecked.isOn else { throw walker.damaged }
-                    if !isCovered { segments[index].verified.end = walker.batchPosition }
-                    isCovered = true
+                    // Below the recovery point, `isEpochRight` accepts more than a reader does, so the reader checks again.
+                    if !isCovered, header.nextOffset > recoveryPoint {
+                        segments[index].verified.end = walker.batchPosition
+                        isCovered = true
+                    }
                     checkedBytes += Int64(header.totalSize)
                 } else if header.nextOffset > replayedTo,
                     header.attributes.isTransactional || header.attributes.isControl

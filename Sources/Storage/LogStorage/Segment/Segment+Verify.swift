@@ -54,6 +54,8 @@ extension Segment {
         var offsets = OffsetVerifier(checksums: offsetChecksums, expectedOffset: start.expectedOffset)
         while walker.position < end, let header = try walker.next() {
             if walker.batchPosition >= end { return }
+            // These offsets are the next segment's. A recovery that walks over the batch does not serve it either.
+            if isSealed, header.nextOffset > offsetLimit { throw walker.damaged }
             if walker.batchPosition >= first,
                 try !walker.isChecksumValid(header)
                     || !epochs.admits(LeaderEpoch(header.partitionLeaderEpoch), at: header.lastOffset)
