@@ -11,10 +11,10 @@ from pathlib import Path
 
 import fastavro
 import pytest
-from confluent_kafka import Producer, TopicPartition
+from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewPartitions
 
-from testkit import clients
+from testkit import clients, raw
 from testkit.paths import ROOT
 from testkit.programs import Program
 
@@ -77,8 +77,7 @@ class Pipeline:
             self.producer.commit_transaction()
 
     def remove_records_before(self, offset):
-        [removal] = self.admin.delete_records([TopicPartition(TOPIC, 0, offset)]).values()
-        removal.result()
+        assert raw.delete_records(self.broker, TOPIC, before=offset) == 0
 
     def start(self, *arguments):
         return Program(PYTHON, *arguments, cwd=EXAMPLE, env=self.environment)

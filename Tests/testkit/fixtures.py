@@ -13,7 +13,7 @@ from pathlib import Path
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from testkit import brokers, records
+from testkit import brokers, raw, records
 from testkit.paths import ROOT
 
 FOLDER = ROOT / "Tests/Fixtures"
@@ -119,8 +119,7 @@ def make(name):
     with tempfile.TemporaryDirectory() as place, brokers.Martlet(Path(place)) as broker:
         admin = create(broker.address)
         fill(broker.address, 0)
-        for future in admin.delete_records([TopicPartition("shortened", 0, 12)]).values():
-            future.result(30)
+        assert raw.delete_records(broker, "shortened", before=12) == 0
         for future in admin.delete_topics(["deleted"]).values():
             future.result(30)
         found = read(broker.address)

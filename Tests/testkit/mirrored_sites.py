@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-from testkit import brokers, cli, clusters, history, mirrors, registries, transactions
+from testkit import brokers, cli, clusters, history, mirrors, raw, registries, transactions
 from testkit.cli import martlet
 from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_until
@@ -149,7 +149,7 @@ class Operator:
             if end > 0:
                 offset = self.chance.randint(0, end)
                 self.site.may_start_at = max(self.site.may_start_at, offset)
-                if mirrors.delete_records(self.broker, self.site.events, offset) == 0:
+                if raw.delete_records(self.broker, self.site.events, offset) == 0:
                     self.site.deleted_before = max(self.site.deleted_before, offset)
 
     def change_setting(self):

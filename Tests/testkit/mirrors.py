@@ -94,12 +94,6 @@ def write(broker, topic, *values, **options):
     return row["baseOffset"]
 
 
-def delete_records(broker, topic, before):
-    """The error code."""
-    wanted = [{"name": topic, "partitions": [{"partitionIndex": 0, "offset": before}]}]
-    return call(broker, "DeleteRecords", 1, topics=wanted, timeoutMs=30_000)["topics"][0]["partitions"][0]["errorCode"]
-
-
 def offsets(broker, group):
     """Offset, leader epoch and metadata by topic and partition."""
     return {

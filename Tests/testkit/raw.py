@@ -102,3 +102,11 @@ def producer_id(broker):
         response = connection.call("InitProducerId", 0, transactionalId=None)
     assert response["errorCode"] == 0
     return response["producerId"]
+
+
+def delete_records(broker, topic, before):
+    """Asks this broker to delete the records of partition 0 before an offset. Returns the error code."""
+    wanted = [{"name": topic, "partitions": [{"partitionIndex": 0, "offset": before}]}]
+    with contextlib.closing(Raw(broker)) as connection:
+        response = connection.call("DeleteRecords", 1, topics=wanted, timeoutMs=30_000)
+    return response["topics"][0]["partitions"][0]["errorCode"]

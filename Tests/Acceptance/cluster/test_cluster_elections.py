@@ -9,12 +9,13 @@ from confluent_kafka.admin import AdminClient
 
 from testkit.cli import run
 from testkit.clusters import SHORT_DEMOTIONS, Cluster
-from testkit.mirrors import delete_records
+from testkit.raw import delete_records
 from testkit.replicated_topic import create, expect, write
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 SEGMENT = "t-0/00000000000000000000.log"
+NOT_LEADER_OR_FOLLOWER = 6
 
 
 @pytest.fixture
@@ -81,10 +82,13 @@ def test_a_broker_with_a_new_disk_and_an_election_do_not_wait_for_each_other(clu
 
 @pytest.mark.nightly
 def test_deleted_records_do_not_come_back(cluster):
-    def has_leader_deleted():
-        return any(delete_records(broker, "t", before=98) == 0 for broker in cluster.brokers)
+    def delete_at_leader():
+        """Returns False if no broker leads at the moment."""
+        errors = {delete_records(broker, "t", before=98) for broker in cluster.brokers}
+        assert errors <= {0, NOT_LEADER_OR_FOLLOWER}
+        return 0 in errors
 
-    stop_and_set_back(cluster, lambda: wait_until(has_leader_deleted))
+    stop_and_set_back(cluster, lambda: wait_until(delete_at_leader))
     cluster.start(cluster.brokers)
     cluster.heal()
     assert stored_offsets(cluster) == [98, 99]

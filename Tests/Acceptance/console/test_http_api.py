@@ -16,7 +16,7 @@ from confluent_kafka import KafkaException
 from confluent_kafka.serialization import MessageField, SerializationContext
 from kafka.partitioner.default import murmur2
 
-from testkit import brokers, mirrors, sasl, transactions
+from testkit import brokers, mirrors, raw, sasl, transactions
 from testkit.clients import Background
 from testkit.http_api import (
     DESCRIPTION,
@@ -678,7 +678,7 @@ def test_readers_go_on_after_a_trim_and_say_what_they_have_missed(api, name, sta
     backwards = api.get(f"{path}/records", limit=10, order="newest")["cursor"]
     with api.follow(name, offset=10) as earlier:
         api.produce(name, "100", "101")
-    assert mirrors.delete_records(api.broker, name, start) == 0
+    assert raw.delete_records(api.broker, name, start) == 0
     steps = list(api.steps("POST", f"{path}/search", cursor=cursor))
     assert numbers(records_of(steps)) == numbers(api.read(name, cursor=forwards, limit=20)) == list(range(start, 100))
     assert sum(step["coverage"]["deleted"] for step in steps) == min(start, 100) - 10

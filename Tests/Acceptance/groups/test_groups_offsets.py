@@ -9,7 +9,7 @@ from kafka import KafkaConsumer
 from kafka import TopicPartition as PythonTopicPartition
 from kafka.errors import KafkaError
 
-from testkit import clients, groups
+from testkit import clients, groups, raw
 from testkit.waiting import wait_until
 
 DAY_MILLISECONDS = 86_400_000
@@ -74,11 +74,9 @@ def trim_by_retention(broker):
 
 
 def trim_by_request(broker):
-    admin = AdminClient({"bootstrap.servers": broker.address})
     clients.create_topic(broker, "orders")
     write(broker, "orders", [f"{n}" for n in range(8)])
-    for future in admin.delete_records([TopicPartition("orders", 0, 8)]).values():
-        future.result(30)
+    assert raw.delete_records(broker, "orders", before=8) == 0
 
 
 @pytest.fixture(params=[trim_by_retention, trim_by_request])

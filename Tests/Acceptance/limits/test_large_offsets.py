@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from testkit import aging, backups, mirrors, queues, transactions
+from testkit import aging, backups, mirrors, queues, raw, transactions
 from testkit.backups import TIERED_ARGUMENTS, Backup, await_recovery, checkpoint
 from testkit.cli import call, martlet
 from testkit.clients import create_topic
@@ -94,7 +94,7 @@ def test_reading_seeking_and_recovery(broker, log):
     found = transactions.call(broker, "ListOffsets", 5, replicaId=-1, topics=wanted)["topics"][0]["partitions"][0]
     assert found["offset"] == next(record["offset"] for record in records if record["timestamp"] == newest_time)
 
-    assert mirrors.delete_records(broker, TOPIC, before=log.offsets[-2]) == 0
+    assert raw.delete_records(broker, TOPIC, before=log.offsets[-2]) == 0
     broker.stop()
     martlet("log", "verify", broker.data, status=0)
     assert consume(broker.start(), "--until-end") == log.offsets[-2:]

@@ -9,7 +9,7 @@ import pytest
 from confluent_kafka import Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-from testkit import brokers, clients, mirrors, selection, transactions
+from testkit import brokers, clients, mirrors, raw, selection, transactions
 from testkit.cli import call, run
 from testkit.disks import back_up, restore
 from testkit.mirrors import write
@@ -307,7 +307,7 @@ def test_a_source_that_changes_its_past(export, kafka):
     write(source, "t", "kept")
     export.finish()
     write(source, "t", "lost", "too", "behind")
-    mirrors.delete_records(source, "t", 3)
+    raw.delete_records(source, "t", 3)
     assert "t-0: the source deleted offsets 1 to 2 before they were mirrored" in export.finish()
     assert export.values() == ["kept", "behind"]
     code, (row,) = export.verify()

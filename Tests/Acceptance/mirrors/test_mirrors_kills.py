@@ -10,7 +10,7 @@ import threading
 import pytest
 from confluent_kafka import Producer
 
-from testkit import clients, clusters, mirrors, transactions
+from testkit import clients, clusters, mirrors, raw, transactions
 from testkit.cli import martlet
 from testkit.paths import BINARY
 from testkit.selection import SEED
@@ -78,7 +78,7 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
     clients.create_topic(source, "tail")
     mirrors.write(source, "tail", "deleted")
     mirrors.write(source, "tail", "copied", producer=(7, 0, 0))
-    mirrors.delete_records(source, "tail", 1)
+    raw.delete_records(source, "tail", 1)
     mirrors.commit(source, "g", "tail", 2)
     with clusters.Cluster(tmp_path, {"offsets.topic.num.partitions": 3}) as cluster:
 

@@ -7,7 +7,7 @@ import time
 import pytest
 from confluent_kafka import TopicPartition
 
-from testkit import backups, mirrors, queues
+from testkit import backups, mirrors, queues, raw
 from testkit.backups import TIERED, Backup, checkpoint, committed, numbers, produce, read, values
 from testkit.cli import Terminal, call, run
 from testkit.clients import create_topic
@@ -61,7 +61,7 @@ def test_records_settings_and_positions_come_back(broker):
     create_topic(broker, "other")
     produce(broker, "orders", numbers(0, 100))
     produce(broker, "orders", numbers(0, 5), partition=1)
-    mirrors.delete_records(broker, "orders", 20)
+    raw.delete_records(broker, "orders", 20)
     backups.commit(broker, "billing", "orders", 40)
     backups.commit(broker, "billing", "other", 1)
     before = [read(broker, "orders", partition) for partition in range(3)]

@@ -9,7 +9,7 @@ import pytest
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from testkit import brokers, clients, mirrors, records
+from testkit import brokers, clients, raw, records
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -51,7 +51,7 @@ def said(broker, level, text):
 @pytest.mark.parametrize("cleanly", [True, False])
 def test_damaged_log_start_checkpoint_brings_nothing_back_and_loses_nothing(broker, content, is_wrong_line, cleanly):
     fill(broker, "kept", 100)
-    assert mirrors.delete_records(broker, "kept", before=40) == 0
+    assert raw.delete_records(broker, "kept", before=40) == 0
     # The response does not wait for this second copy of the start.
     wait_until(lambda: (broker.data / "kept-0/leader-epoch-checkpoint").read_text().split()[-1] == "40")
     if cleanly:
@@ -85,7 +85,7 @@ def test_records_stay_readable_if_both_files_with_their_leader_epoch_are_set_bac
 
 def test_outdated_checkpoints_do_not_give_a_topic_the_start_of_a_deleted_one(broker):
     fill(broker, "reused", 100)
-    assert mirrors.delete_records(broker, "reused", before=40) == 0
+    assert raw.delete_records(broker, "reused", before=40) == 0
     outdated = {path: path.read_bytes() for path in broker.data.glob("*-offset-checkpoint")}
     admin = AdminClient({"bootstrap.servers": broker.address})
     admin.delete_topics(["reused"])["reused"].result(30)

@@ -9,6 +9,10 @@ import Testing
 
 @Suite(.serialized, .timeLimit(.minutes(5)))
 struct BadDayTests {
+    /// For tests that cancel calls which get no response. Each scope would wait for the default of 5 s before it ends.
+    /// Other tests keep the default, because this limit can end the last commit of a healthy consumer.
+    private static let shortCloseTimeout = Duration.milliseconds(100)
+
     @Test(arguments: [
         ApiKey.produce, .initProducerId, .fetch, .joinGroup, .syncGroup, .consumerGroupHeartbeat, .offsetFetch,
         .txnOffsetCommit, .endTxn,
@@ -211,7 +215,7 @@ struct BadDayTests {
     @Test func aCancelledSendIsWrittenOnlyOnceItIsBuffered() async throws {
         let configure = { (configuration: inout KafkaClient.Configuration) in
             configuration.producer.bufferBytes = 1
-            configuration.closeTimeout = .milliseconds(100)
+            configuration.closeTimeout = Self.shortCloseTimeout
         }
         try await FaultyProxy.run(configure: configure) { test, proxy in
             let closing = await proxy.cancel(during: .produce) {
@@ -260,7 +264,7 @@ struct BadDayTests {
         ApiKey.initProducerId, .joinGroup, .fetch, .txnOffsetCommit, .endTxn, .offsetCommit,
     ])
     func cancellationEndsEveryCall(key: ApiKey) async throws {
-        try await FaultyProxy.run(configure: { $0.closeTimeout = .milliseconds(100) }) { test, proxy in
+        try await FaultyProxy.run(configure: { $0.closeTimeout = Self.shortCloseTimeout }) { test, proxy in
             let error = await proxy.cancel(during: key) { try await Self.copyOneRecord(test, .classic) }
             // Only a commit that cannot be finished is an error of its own.
             #expect(key == .endTxn ? (error as? KafkaError)?.isInDoubt == true : error is CancellationError)
@@ -295,7 +299,7 @@ struct BadDayTests {
 
     /// Any outcome is right but a trap, an error of another type, or a call that cancellation does not end.
     @Test(arguments: TestSettings.cases(0..<UInt64(20), quick: 1)) func nonsenseIsSurvived(round: UInt64) async throws {
-        try await FaultyProxy.run(configure: { $0.closeTimeout = .milliseconds(100) }) { test, proxy in
+        try await FaultyProxy.run(configure: { $0.closeTimeout = Self.shortCloseTimeout }) { test, proxy in
             let generator = Locked(SeededGenerator(seed: TestSettings.seed &+ round))
             proxy.interfere { _, frame in .send(generator.change { Self.damaged(frame, &$0) }) }
             let tasks = (0..<16).map { number in
