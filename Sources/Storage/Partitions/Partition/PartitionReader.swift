@@ -36,11 +36,6 @@ extension HostedPartition {
     }
 }
 
-extension FetchPartition {
-    /// Whether the follower that fetches has no record.
-    var isFromEmptyLog: Bool { fetchOffset == logStartOffset }
-}
-
 /// One look at a partition for a fetch: the checks of Kafka's leader in their order, then whole batches up to the
 /// offset at which the client has to stop.
 public struct PartitionReader {
