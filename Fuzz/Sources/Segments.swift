@@ -28,6 +28,9 @@ enum Segments {
         let isCompacted = choices.bit(7)
         let wasStoppedCleanly = choices.bit(1)
         let point = choices.bit(2) ? baseOffset(recoveryPoint) : nil
+        if wasStoppedCleanly, point == nil {
+            requireSuccess("the disk fails") { try DurableMarker.create(in: directory.path, directory.fileSystem) }
+        }
         var log = recover(
             directory, isCompacted: isCompacted, clean: wasStoppedCleanly, point: point,
             start: choices.bit(3) ? baseOffset(recoveryPoint >> 4) : nil)
@@ -36,11 +39,8 @@ enum Segments {
         if choices.bit(4) { append(to: first) }
         let (start, end) = (first.logStartOffset, first.logEndOffset)
         let served = read(first)
-        // Without a recovery point, only the clean stop has shown that the sealed segments are durable. A start removes its
-        // marker, so a crash before the next checkpoint makes damage there look like a torn write (KNOWN-FAULTS.md).
-        let needsCheckpoint = wasStoppedCleanly && point == nil
         // Stopped, or killed before the checkpoint had the new end, or after.
-        let isStale = !choices.bit(5) && choices.bit(6) && !needsCheckpoint
+        let isStale = !choices.bit(5) && choices.bit(6)
         if !isStale { requireSuccess("a recovered log cannot be closed") { _ = try first.close()?.perform() } }
         log = recover(
             directory, isCompacted: isCompacted, clean: choices.bit(5), point: isStale ? point : end, start: start)

@@ -6,7 +6,7 @@ import re
 import shutil
 
 import pytest
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from testkit import brokers, clients, raw, records
@@ -64,6 +64,29 @@ def test_damaged_log_start_checkpoint_brings_nothing_back_and_loses_nothing(brok
     broker.start()
     assert offsets_of(broker, "kept") == (40, 100)
     assert said(broker, "ERROR", "log start checkpoint is wrong" if is_wrong_line else str(checkpoint))
+
+
+@pytest.mark.parametrize("segment", [0, -1], ids=["sealed", "active"])
+def test_crash_after_a_start_without_recovery_points_does_not_truncate_at_old_damage(broker, segment):
+    clients.create_topic(broker, "kept", **{"segment.bytes": str(1 << 20)})
+    producer = Producer({"bootstrap.servers": broker.address})
+    for _ in range(35):
+        producer.produce("kept", bytes(100_000))
+        assert producer.flush(30) == 0
+    assert broker.stop() == 0
+    (broker.data / "recovery-point-offset-checkpoint").unlink()
+    path = sorted(broker.data.glob("kept-0/*.log"))[segment]
+    content = bytearray(path.read_bytes())
+    content[150_000] ^= 1
+    path.write_bytes(content)
+    broker.start()
+    broker.kill()
+    broker.start()
+    assert offsets_of(broker, "kept") == (0, 35)
+    assert not list(broker.data.glob("kept-0/*.cut"))
+    assert broker.stop() == 0
+    broker.start()
+    assert not list(broker.data.glob("kept-0/*.durable"))
 
 
 def test_records_stay_readable_if_both_files_with_their_leader_epoch_are_set_back(broker):

@@ -206,7 +206,7 @@ struct MetadataOpening {
                     var replays: [(directory: BrokerDirectory, replay: WriteAheadReplay)] = []
                     for directory in directories {
                         try marker?.write(into: directory)
-                        try directory.directory.takeOver(newClusterID: context.identity.id)
+                        try directory.takeOver(newClusterID: context.identity.id, fileSystem)
                         let replay = try directory.replay(fileSystem) { image.topics[$0]?.id }
                         if let replay { replays.append((directory, replay)) }
                     }

@@ -31,6 +31,8 @@ enum LogFiles {
     static let restartSuffix = ".restart"
     /// See `StartMarker`.
     static let startSuffix = ".start"
+    /// See `DurableMarker`.
+    static let durableSuffix = ".durable"
     /// An empty file, named by the offset from which on recovery has to rebuild what is derived from the batches.
     static let rebuildSuffix = ".rebuild"
     /// An empty file that says that a tiered log has lost what it knew of the records in the bucket.
@@ -56,6 +58,11 @@ enum LogFiles {
     }
 
     static func rebuildName(_ offset: Int64) -> String { digits(offset) + rebuildSuffix }
+
+    static func durableName(_ offset: Int64) -> String { digits(offset) + durableSuffix }
+
+    /// The offset in the name of a `DurableMarker`.
+    static func durableOffset(_ name: String) -> Int64? { offset(in: name, suffix: durableSuffix) }
 
     /// The offset in the name of a restart's marker.
     static func restartOffset(_ name: String) -> Int64? { offset(in: name, suffix: restartSuffix) }

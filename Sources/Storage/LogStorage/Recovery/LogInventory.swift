@@ -16,6 +16,8 @@ struct LogInventory {
     private(set) var rebuilds: [Int64] = []
     /// Lowest first.
     private(set) var startMarkers: [StartMarker] = []
+    /// Offsets of the `DurableMarker`s, lowest first.
+    private(set) var durableOffsets: [Int64] = []
     private(set) var isSummaryLost = false
     /// Whether a repair has begun to put its segments in place.
     private(set) var hasSegmentSwap = false
@@ -36,10 +38,15 @@ struct LogInventory {
 
     init(_ location: LogLocation) throws(ReadFailure) {
         do {
-            for name in try location.fileSystem.list(location.directory) { add(name) }
+            self.init(names: try location.fileSystem.list(location.directory))
         } catch {
             throw .file(error)
         }
+    }
+
+    /// - Parameter names: those of the directory's files, sorted.
+    init(names: [String]) {
+        for name in names { add(name) }
         for index in offsetIndexes.subtracting(segments) { leftovers.append(LogFiles.name(index, .offsetIndex)) }
         for index in timeIndexes.subtracting(segments) { leftovers.append(LogFiles.name(index, .timeIndex)) }
         for index in transactionIndexes.subtracting(segments) {
@@ -69,6 +76,8 @@ struct LogInventory {
             restarts.append(offset)
         } else if let offset = LogFiles.rebuildOffset(name) {
             rebuilds.append(offset)
+        } else if let offset = LogFiles.durableOffset(name) {
+            durableOffsets.append(offset)
         } else if let marker = StartMarker.parse(name) {
             startMarkers.append(marker)
         } else if name == LogFiles.lostSummaryMarker {

@@ -153,7 +153,8 @@ struct LogRecoverer {
         // Without a checkpoint nothing counts as durable, not even segments that have a successor. But a missing first segment
         // was durable if the snapshot after it was written.
         let lowest = inventory.snapshots.contains(firstFile) ? firstFile : segments[0].baseOffset
-        recoveryPoint = max(known ?? (wasCleanShutdown ? segments[segments.count - 1].baseOffset : lowest), lowest)
+        recoveryPoint = max(known ?? durableOffsetWithoutCheckpoint(inventory), lowest)
+        if known != nil { try removeDurableMarkers(inventory) }
         // Only a log with gaps has offset checksums, so they stand in for a marker that was lost.
         let mayHaveGaps = hasGaps || inventory.hasOffsetChecksums
         if let known, wasCleanShutdown || !mayHaveGaps { gapLimit = known }
@@ -172,6 +173,20 @@ struct LogRecoverer {
         // The log has lost its end, so the snapshot knows of batches that may be appended again.
         try remove(snapshot: replayedTo)
         return false
+    }
+
+    /// The offset up to which a clean stop, the last or an earlier one, has synced the log.
+    private func durableOffsetWithoutCheckpoint(_ inventory: LogInventory) -> Int64 {
+        let marked = inventory.durableOffsets.last ?? 0
+        // A full disk may have prevented the marker.
+        return wasCleanShutdown ? max(marked, segments[segments.count - 1].baseOffset) : marked
+    }
+
+    /// A checkpoint has replaced them. They would be too high after a truncation.
+    private func removeDurableMarkers(_ inventory: LogInventory) throws(ReadFailure) {
+        for offset in inventory.durableOffsets {
+            try disk { () throws(FileError) in try location.removeMarker(LogFiles.durableName(offset)) }
+        }
     }
 
     /// Starts over with only the events kept. Without the removed segments, damage may reach less far, or the log may

@@ -61,6 +61,21 @@ public struct BrokerDirectory: Sendable {
             found.partitions.map { ($0.partition, $0.topicID) }, uniquingKeysWith: { first, _ in first })
     }
 
+    /// Calls `LogDirectory.takeOver`, which removes the marker of a clean stop. Before that, each log that was stopped cleanly
+    /// and has no recovery point gets a `DurableMarker`. Blocks.
+    ///
+    /// - Parameter newClusterID: the id for a new directory that was opened without one.
+    /// - Throws: as `LogDirectory.takeOver`.
+    public func takeOver(newClusterID: String, _ fileSystem: any FileSystem) throws(FileError) {
+        if directory.wasCleanShutdown {
+            for id in partitions.keys.sorted() where recoveryPoints[id] == nil {
+                // Neither a full disk nor one unreadable log may prevent the start.
+                try? DurableMarker.create(in: directory.path(of: id), fileSystem)
+            }
+        }
+        try directory.takeOver(newClusterID: newClusterID)
+    }
+
     /// Whether the partition had a directory here at the start, with a log that is as long as the checkpoints say. Blocks.
     ///
     /// - Throws: if the partition's files cannot be read.
