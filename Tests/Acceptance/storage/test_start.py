@@ -66,19 +66,19 @@ def test_damaged_log_start_checkpoint_brings_nothing_back_and_loses_nothing(brok
     assert said(broker, "ERROR", "log start checkpoint is wrong" if is_wrong_line else str(checkpoint))
 
 
-@pytest.mark.parametrize("segment", [0, -1], ids=["sealed", "active"])
-def test_crash_after_a_start_without_recovery_points_does_not_truncate_at_old_damage(broker, segment):
+@pytest.mark.parametrize(
+    "value_size, segment", [(100_000, 0), (100_000, -1), (20, 0)], ids=["sealed segment", "active segment", "small log"]
+)
+def test_crash_after_a_start_without_recovery_points_does_not_truncate_at_old_damage(broker, value_size, segment):
     clients.create_topic(broker, "kept", **{"segment.bytes": str(1 << 20)})
     producer = Producer({"bootstrap.servers": broker.address})
     for _ in range(35):
-        producer.produce("kept", bytes(100_000))
+        producer.produce("kept", b"v" * value_size)
         assert producer.flush(30) == 0
     assert broker.stop() == 0
     (broker.data / "recovery-point-offset-checkpoint").unlink()
     path = sorted(broker.data.glob("kept-0/*.log"))[segment]
-    content = bytearray(path.read_bytes())
-    content[150_000] ^= 1
-    path.write_bytes(content)
+    path.write_bytes(path.read_bytes().replace(b"vvvv", b"vwvv", 1))
     broker.start()
     broker.kill()
     broker.start()

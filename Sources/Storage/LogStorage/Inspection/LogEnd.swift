@@ -101,37 +101,29 @@ extension LogEnd {
     public static func isBefore(_ offset: Int64, in directory: String, _ fileSystem: any FileSystem) throws(FileError)
         -> Bool
     {
-        let inventory = LogInventory(names: try fileSystem.list(directory))
-        guard inventory.restarts.isEmpty else { return false }
-        guard let end = try endOfLastSegment(of: inventory, in: directory, fileSystem) else { return true }
-        // Recovery keeps the offsets of damaged batches, and other replicas repair them.
-        return end.offset < offset && !end.isAtDamage
-    }
-
-    /// Follows the headers from the last index entry to the end, or to a damaged one. nil if there is no segment.
-    static func endOfLastSegment(of inventory: LogInventory, in directory: String, _ fileSystem: any FileSystem)
-        throws(FileError) -> (offset: Int64, isAtDamage: Bool)?
-    {
-        guard let base = inventory.segments.last else { return nil }
+        let names = try fileSystem.list(directory)
+        if names.contains(where: { LogFiles.restartOffset($0) != nil }) { return false }
+        let files = names.compactMap(LogFiles.parse)
+        guard let base = files.last(where: { $0.kind == .log })?.offset else { return true }
+        guard base < offset else { return false }
         let file = try fileSystem.open(LogFiles.path(directory, base, .log), .read)
         let size = try file.size()
         var start: Int64 = 0
-        if inventory.offsetIndexes.contains(base) {
+        if files.contains(where: { $0.kind == .offsetIndex && $0.offset == base }) {
             let indexed = try lastIndexedPosition(in: LogFiles.path(directory, base, .offsetIndex), fileSystem)
             if indexed < size { start = indexed }
         }
-        var walker = BatchWalker(
-            file, .blocking, from: start, to: size, expectedOffset: base, offsetLimit: Segment.reach(from: base))
-        var end = base
+        var walker = BatchWalker(file, .blocking, from: start, to: size, expectedOffset: base)
         do throws(ReadFailure) {
-            while let header = try walker.next() { end = header.nextOffset }
-            return (offset: end, isAtDamage: false)
+            while let header = try walker.next() {
+                if header.nextOffset >= offset { return false }
+            }
+            return true
         } catch .file(let error) {
             throw error
-        } catch .damaged(_, let expectedOffset) {
-            return (offset: expectedOffset, isAtDamage: true)
         } catch {
-            preconditionFailure("a blocking walk fails in no other way")
+            // Recovery keeps the offsets of damaged batches, and other replicas repair them.
+            return false
         }
     }
 

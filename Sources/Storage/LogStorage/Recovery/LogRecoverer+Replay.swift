@@ -190,7 +190,7 @@ extension LogRecoverer {
         let file = try segments[index].openLog(location)
         // A batch that reaches into the next segment comes from a reverted roll, or has a damaged header: its checksum
         // is compared as well.
-        let checksFrom = isClean ? Int64.max : min(recoveryPoint, offsetLimit)
+        let checksFrom = min(recoveryPoint, offsetLimit)
         var walker = BatchWalker(
             file, .blocking, from: position, to: segments[index].writtenSize, expectedOffset: expectedOffset,
             offsetLimit: offsetLimit, window: isClean ? BatchWalker.headerWindow : BatchWalker.contentWindow)

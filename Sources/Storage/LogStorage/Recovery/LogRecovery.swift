@@ -8,7 +8,8 @@ import MartletFiles
 public enum LogRecovery {
     /// - Parameters:
     ///   - directory: the partition's directory, which must exist.
-    ///   - wasCleanShutdown: whether the log directory had its clean-shutdown marker; then no record is read.
+    ///   - wasCleanShutdown: whether the log directory had its clean-shutdown marker; then no record below the recovery point
+    ///     is read.
     ///   - recoveryPoint: the offset up to which the log is known to be durable, nil if no checkpoint has it.
     ///   - recoveryEpoch: the leader epoch of the record before the recovery point, nil if no checkpoint has it.
     ///   - logStartOffset: what the log start checkpoint says, nil if it does not name this log.

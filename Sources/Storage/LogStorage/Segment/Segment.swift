@@ -97,9 +97,7 @@ struct Segment: Sendable {
     var offsetLimit: Int64 { isSealed || nextOffset > baseOffset ? min(nextOffset, reach) : reach }
 
     /// The first offset that the indexes cannot express, as theirs have 32 bits. A new segment begins there.
-    var reach: Int64 { Segment.reach(from: baseOffset) }
-
-    static func reach(from baseOffset: Int64) -> Int64 {
+    var reach: Int64 {
         let (end, overflow) = baseOffset.addingReportingOverflow(Int64(UInt32.max) + 1)
         return overflow ? .max : end
     }
