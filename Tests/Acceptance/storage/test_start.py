@@ -10,6 +10,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from testkit import brokers, clients, raw, records
+from testkit.record_batches import build_batch
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -67,9 +68,16 @@ def test_damaged_log_start_checkpoint_brings_nothing_back_and_loses_nothing(brok
 
 
 @pytest.mark.parametrize(
-    "value_size, segment", [(100_000, 0), (100_000, -1), (20, 0)], ids=["sealed segment", "active segment", "small log"]
+    "value_size, segment, find",
+    [
+        pytest.param(100_000, 0, bytes.index, id="sealed segment"),
+        pytest.param(100_000, -1, bytes.index, id="active segment"),
+        pytest.param(100_000, -1, bytes.rindex, id="last batch"),
+        pytest.param(20, 0, bytes.index, id="small log"),
+        pytest.param(20, 0, bytes.rindex, id="last batch of a small log"),
+    ],
 )
-def test_crash_after_a_start_without_recovery_points_does_not_truncate_at_old_damage(broker, value_size, segment):
+def test_crash_after_a_start_without_recovery_points_does_not_truncate_at_old_damage(broker, value_size, segment, find):
     clients.create_topic(broker, "kept", **{"segment.bytes": str(1 << 20)})
     producer = Producer({"bootstrap.servers": broker.address})
     for _ in range(35):
@@ -78,7 +86,9 @@ def test_crash_after_a_start_without_recovery_points_does_not_truncate_at_old_da
     assert broker.stop() == 0
     (broker.data / "recovery-point-offset-checkpoint").unlink()
     path = sorted(broker.data.glob("kept-0/*.log"))[segment]
-    path.write_bytes(path.read_bytes().replace(b"vvvv", b"vwvv", 1))
+    content = path.read_bytes()
+    position = find(content, b"vvvv")
+    path.write_bytes(content[:position] + b"w" + content[position + 1 :])
     broker.start()
     broker.kill()
     broker.start()
@@ -87,6 +97,20 @@ def test_crash_after_a_start_without_recovery_points_does_not_truncate_at_old_da
     assert broker.stop() == 0
     broker.start()
     assert not list(broker.data.glob("kept-0/*.durable"))
+
+
+def test_start_without_recovery_points_does_not_truncate_a_small_log_with_a_gap_at_old_damage(broker):
+    clients.create_topic(broker, "kept", **{"cleanup.policy": "compact"})
+    assert broker.stop() == 0
+    (broker.data / "recovery-point-offset-checkpoint").unlink()
+    # A new replica of a compacted topic has such a segment.
+    batches = [build_batch([(b"%d" % offset, b"vvvv")], base_offset=offset, leader_epoch=0) for offset in range(2, 10)]
+    batches[3] = batches[3].replace(b"vvvv", b"vwvv")
+    (broker.data / "kept-0/00000000000000000000.log").write_bytes(b"".join(batches))
+    (broker.data / "kept-0/offset-gaps").touch()
+    broker.start()
+    assert offsets_of(broker, "kept") == (0, 10)
+    assert not list(broker.data.glob("kept-0/*.cut"))
 
 
 def test_records_stay_readable_if_both_files_with_their_leader_epoch_are_set_back(broker):

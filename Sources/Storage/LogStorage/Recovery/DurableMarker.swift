@@ -18,30 +18,41 @@ public enum DurableMarker {
     /// A clean stop leaves a producer snapshot at the end of each log that is not small. So the names of the files tell the
     /// offset, which is safer than the last batch, whose offsets may be damaged. Only a small segment is read.
     ///
-    /// - Throws: if the directory or that segment cannot be opened, or the marker cannot be stored.
+    /// - Throws: if the directory or that segment cannot be read, or the marker cannot be stored.
     public static func create(in directory: String, _ fileSystem: any FileSystem) throws(FileError) {
         let inventory = LogInventory(names: try fileSystem.list(directory))
         let location = LogLocation(directory: directory, fileSystem: fileSystem)
-        var offsets = inventory.segments + inventory.swaps + inventory.snapshots
-        if let base = inventory.segments.last, let end = try endIfSmall(segment: base, in: location) {
-            offsets.append(end)
+        var offset = inventory.highestNamedOffset
+        if let base = inventory.segments.last {
+            let file = try fileSystem.open(location.path(base, .log), .read)
+            if try file.size() <= Segment.blockSize {
+                let end = try certainEnd(of: file, baseOffset: base)
+                offset = max(offset, end)
+            }
         }
-        guard let offset = offsets.max(), offset > 0 else { return }
+        guard offset > 0 else { return }
         try location.createMarker(LogFiles.durableName(offset))
     }
 
-    /// The end of the last batch whose offsets are certain: its checksum is valid, and no gap lies before it.
-    /// nil if the segment is not small, or has no such batch.
-    private static func endIfSmall(segment base: Int64, in location: LogLocation) throws(FileError) -> Int64? {
-        let file = try location.fileSystem.open(location.path(base, .log), .read)
-        let size = try file.size()
-        guard size <= Segment.blockSize else { return nil }
-        var walker = BatchWalker(file, .blocking, from: 0, to: size, expectedOffset: base)
-        var expectedOffset = base
-        var end: Int64?
-        while let header = try? walker.next(), header.baseOffset == expectedOffset {
-            expectedOffset = header.nextOffset
-            if (try? walker.isChecksumValid(header)) == true { end = header.nextOffset }
+    /// The end of a segment's last batch whose offsets are certain, or else `baseOffset`. Its records may be damaged.
+    ///
+    /// The offsets of a batch are certain if the next batch begins behind them. They are also certain if they agree with its
+    /// count of records, and no gap lies before them.
+    private static func certainEnd(of file: any File, baseOffset: Int64) throws(FileError) -> Int64 {
+        var walker = BatchWalker(file, .blocking, from: 0, to: try file.size(), expectedOffset: baseOffset)
+        var previousEnd = baseOffset
+        var end = baseOffset
+        do throws(ReadFailure) {
+            while let header = try walker.next() {
+                let followsGap = header.baseOffset > previousEnd
+                let agreesWithCount = header.nextOffset - header.baseOffset == Int64(header.recordCount)
+                end = agreesWithCount && !followsGap ? header.nextOffset : previousEnd
+                previousEnd = header.nextOffset
+            }
+        } catch .file(let error) {
+            throw error
+        } catch {
+            // A header is damaged, so the batches behind it are unknown.
         }
         return end
     }

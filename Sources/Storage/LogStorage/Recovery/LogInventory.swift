@@ -36,6 +36,9 @@ struct LogInventory {
     /// Base offsets of incomplete replacement segments, with `.cleaned` names.
     private var unfinished: Set<Int64> = []
 
+    /// The highest offset that names a segment, a replacement or a producer snapshot; 0 if there is none.
+    var highestNamedOffset: Int64 { (segments + swaps + snapshots).max() ?? 0 }
+
     init(_ location: LogLocation) throws(ReadFailure) {
         do {
             self.init(names: try location.fileSystem.list(location.directory))

@@ -179,7 +179,7 @@ struct LogRecoverer {
     private func durableOffsetWithoutCheckpoint(_ inventory: LogInventory) -> Int64 {
         let marked = inventory.durableOffsets.last ?? 0
         // A full disk may have prevented the marker.
-        return wasCleanShutdown ? max(marked, segments[segments.count - 1].baseOffset) : marked
+        return wasCleanShutdown ? max(marked, inventory.highestNamedOffset) : marked
     }
 
     /// A checkpoint has replaced them. They would be too high after a truncation.

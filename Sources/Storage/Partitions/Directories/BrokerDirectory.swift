@@ -69,8 +69,14 @@ public struct BrokerDirectory: Sendable {
     public func takeOver(newClusterID: String, _ fileSystem: any FileSystem) throws(FileError) {
         if directory.wasCleanShutdown {
             for id in partitions.keys.sorted() where recoveryPoints[id] == nil {
-                // Neither a full disk nor one unreadable log may prevent the start.
-                try? DurableMarker.create(in: directory.path(of: id), fileSystem)
+                do {
+                    try DurableMarker.create(in: directory.path(of: id), fileSystem)
+                } catch {
+                    // Neither a full disk nor one unreadable log may prevent the start.
+                    Logger(label: "log").warning(
+                        "a log without a recovery point cannot be marked as durable: a crash before the next checkpoint can truncate it where it is damaged",
+                        metadata: ["partition": "\(id)", "error": "\(error)"])
+                }
             }
         }
         try directory.takeOver(newClusterID: newClusterID)
