@@ -149,7 +149,7 @@ class Operator:
             if end > 0:
                 offset = self.chance.randint(0, end)
                 self.site.may_start_at = max(self.site.may_start_at, offset)
-                if raw.delete_records(self.broker, self.site.events, offset) == 0:
+                if raw.delete_records(self.broker, self.site.events, before=offset) == 0:
                     self.site.deleted_before = max(self.site.deleted_before, offset)
 
     def change_setting(self):

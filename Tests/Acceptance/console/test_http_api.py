@@ -678,7 +678,7 @@ def test_readers_go_on_after_a_trim_and_say_what_they_have_missed(api, name, sta
     backwards = api.get(f"{path}/records", limit=10, order="newest")["cursor"]
     with api.follow(name, offset=10) as earlier:
         api.produce(name, "100", "101")
-    assert raw.delete_records(api.broker, name, start) == 0
+    assert raw.delete_records(api.broker, name, before=start) == 0
     steps = list(api.steps("POST", f"{path}/search", cursor=cursor))
     assert numbers(records_of(steps)) == numbers(api.read(name, cursor=forwards, limit=20)) == list(range(start, 100))
     assert sum(step["coverage"]["deleted"] for step in steps) == min(start, 100) - 10

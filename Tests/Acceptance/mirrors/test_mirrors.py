@@ -86,7 +86,7 @@ def test_topics_partitions_settings_and_batches_follow_the_source(source, target
 def test_a_mirrored_topic_is_read_only_and_early_producers_lose_nothing(source, target):
     write(source, "t", "old")
     copy(source, target)
-    assert raw.delete_records(target, "t", 1) == 44
+    assert raw.delete_records(target, "t", before=1) == 44
     assert "mirror promote m t" in run(target, "topic", "delete", "t").stderr
     assert "mirror promote m t" in run(target, "topic", "alter", "t", "--partitions", "2").stderr
     assert "still mirrored" in run(target, "mirror", "delete", "m").stderr
@@ -109,7 +109,7 @@ def test_a_mirrored_topic_is_read_only_and_early_producers_lose_nothing(source, 
     assert transactions.read(target, "t") == [["old", *values]]
     assert target.log_text().count("client=early") == 1
     assert call(target, "mirror", "delete", "m") == "deleted m\n"
-    assert raw.delete_records(target, "t", 1) == 0
+    assert raw.delete_records(target, "t", before=1) == 0
     call(target, "topic", "alter", "t", "--partitions", "2")
     assert write(target, "t", "no copy", partition=1) == 0
 
@@ -290,7 +290,7 @@ def test_a_group_that_cannot_get_its_offsets_stops_the_promotion(source, target,
 def test_a_mirror_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(source, target):
     write(source, "t", *"abc")
     write(source, "t", *"def")
-    raw.delete_records(source, "t", 4)
+    assert raw.delete_records(source, "t", before=4) == 0
     writer = Confluent(source, "writer")
     begin_with(writer, "t", "its marker is lost")
     copy(source, target)
@@ -299,7 +299,7 @@ def test_a_mirror_begins_at_the_start_of_the_source_and_goes_on_behind_a_gap(sou
     writer.commit()
     transactions.settled_ends([source], "t")
     write(source, "t", "lost", "too")
-    raw.delete_records(source, "t", 10)
+    assert raw.delete_records(source, "t", before=10) == 0
     call(target, "mirror", "resume", "m")
     mirrors.wait_for_end([source], target)
     assert "t-0: the source deleted offsets 7 to 9 before they were mirrored" in call(target, "mirror", "status")

@@ -307,7 +307,7 @@ def test_a_source_that_changes_its_past(export, kafka):
     write(source, "t", "kept")
     export.finish()
     write(source, "t", "lost", "too", "behind")
-    raw.delete_records(source, "t", 3)
+    assert raw.delete_records(source, "t", before=3) == 0
     assert "t-0: the source deleted offsets 1 to 2 before they were mirrored" in export.finish()
     assert export.values() == ["kept", "behind"]
     code, (row,) = export.verify()

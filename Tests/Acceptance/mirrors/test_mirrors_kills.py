@@ -78,7 +78,7 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
     clients.create_topic(source, "tail")
     mirrors.write(source, "tail", "deleted")
     mirrors.write(source, "tail", "copied", producer=(7, 0, 0))
-    raw.delete_records(source, "tail", 1)
+    assert raw.delete_records(source, "tail", before=1) == 0
     mirrors.commit(source, "g", "tail", 2)
     with clusters.Cluster(tmp_path, {"offsets.topic.num.partitions": 3}) as cluster:
 

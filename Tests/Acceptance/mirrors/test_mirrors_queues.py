@@ -117,7 +117,7 @@ def test_a_run_until_the_end_waits_for_a_problem_of_its_last_round(source, targe
         running.read_until("mirror m fetches 1 topic")
         call(source, "config", "set", "--group", "workers", "share.auto.offset.reset=earliest")
         # This brings the mirror to the end, usually before a regular round has seen the new settings.
-        assert raw.delete_records(source, "jobs", 200) == 0
+        assert raw.delete_records(source, "jobs", before=200) == 0
         running.read_until("it has other settings here")
         call(target, "config", "unset", "--group", "workers", "share.auto.offset.reset")
         running.read_until("Run the same command again", within=120)

@@ -104,13 +104,13 @@ def test_retention_and_compaction_are_counted_apart(source, target):
     produce(source, "t.keys", [{"key": key, "value": b"v"} for key in "aabbbc"])
     copy(source, target)
     mirrors.promote(target, "--now")
-    raw.delete_records(source, "t", 2)
+    assert raw.delete_records(source, "t", before=2) == 0
     call(source, "config", "set", "--topic", "t.keys", "cleanup.policy=compact")
     wait_until(
         lambda: write(source, "t.keys", "rolls") and verify(target, "t.keys") != (0, [[6, 0, 0, 0]]), seconds=120
     )
     assert verify(target) == (0, [[3, 2, 0, 0], [3, 0, 3, 0]])
-    raw.delete_records(target, "t", 3)
+    assert raw.delete_records(target, "t", before=3) == 0
     assert verify(target, "t") == (0, [[2, 1, 0, 0]])
 
 

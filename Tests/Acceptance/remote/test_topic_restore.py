@@ -61,7 +61,7 @@ def test_records_settings_and_positions_come_back(broker):
     create_topic(broker, "other")
     produce(broker, "orders", numbers(0, 100))
     produce(broker, "orders", numbers(0, 5), partition=1)
-    raw.delete_records(broker, "orders", 20)
+    assert raw.delete_records(broker, "orders", before=20) == 0
     backups.commit(broker, "billing", "orders", 40)
     backups.commit(broker, "billing", "other", 1)
     before = [read(broker, "orders", partition) for partition in range(3)]
