@@ -49,6 +49,8 @@ example-packages-%:
 
 # ---- Python environments ----
 
+# All environments use Debian's Python. A newer one in PATH would accept requirements that Debian 12 cannot install.
+CREATE_VENV := /usr/bin/python3 -m venv
 PYTHON := .venv/bin/python
 VENV := .venv/installed
 RUFF_VERSION := 0.17.8
@@ -64,7 +66,7 @@ endef
 
 # Creates that environment first.
 define create_environment
-python3 -m venv $(@D)
+$(CREATE_VENV) $(@D)
 $(install_requirements)
 endef
 
@@ -96,7 +98,7 @@ $(VENV): Tests/requirements.txt | test-packages
 
 $(RUFF):
 	$(call install,python3-venv)
-	python3 -m venv $(RUFF_HOME)
+	$(CREATE_VENV) $(RUFF_HOME)
 	$(RUFF_HOME)/bin/$(PIP_INSTALL) ruff==$(RUFF_VERSION)
 
 # ---- The manual ----
