@@ -91,6 +91,8 @@ def differences(expected, found, path=""):
         yield f"{path} is {found}, Kafka's {expected}"
 
 
+# The first case plays all scenarios at both brokers. That takes minutes, and more than ten on a busy machine.
+@pytest.mark.timeout(1800)
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", [*PLAYS, everyone_allowed.__name__])
 def test_responses_are_those_of_kafka(kafka, martlet, name):
