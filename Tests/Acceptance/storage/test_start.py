@@ -2,6 +2,7 @@
 word.
 """
 
+import contextlib
 import re
 import shutil
 
@@ -10,7 +11,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from testkit import brokers, clients, raw, records
-from testkit.record_batches import build_batch
+from testkit.record_batches import build_batch, split_batches
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
@@ -111,6 +112,36 @@ def test_start_without_recovery_points_does_not_truncate_a_small_log_with_a_gap_
     broker.start()
     assert offsets_of(broker, "kept") == (0, 10)
     assert not list(broker.data.glob("kept-0/*.cut"))
+
+
+@pytest.mark.parametrize("has_checkpoint", [True, False])
+def test_new_records_survive_a_crash_after_a_start_with_a_log_that_has_lost_its_end(broker, has_checkpoint):
+    def write(topic, count):
+        with contextlib.closing(raw.Raw(broker)) as connection:
+            for _ in range(count):
+                connection.send_produce(topic, [(b"key", b"v" * 500)])
+                error, _, _ = connection.receive_produce()
+                assert error == 0
+
+    # While many logs take records, the broker syncs only its write-ahead log, and not their leader epochs.
+    topics = [*(f"other-{number}" for number in range(12)), "kept"]
+    for topic in topics:
+        clients.create_topic(broker, topic)
+    write("kept", count=30)
+    assert broker.stop() == 0
+    if not has_checkpoint:
+        (broker.data / "recovery-point-offset-checkpoint").unlink()
+    segment = broker.data / "kept-0/00000000000000000000.log"
+    batches = list(split_batches(segment.read_bytes()))
+    segment.write_bytes(b"".join(batches[:20]))
+    broker.start()
+    for topic in topics:
+        write(topic, count=2)
+    broker.kill()
+    broker.start()
+    assert offsets_of(broker, "kept") == (0, 22)
+    assert len(list(clients.Confluent().consume(broker, "kept", 0))) == 22
+    assert said(broker, "ERROR", "log ends before its recovery point end=20 recovery-point=30")
 
 
 def test_records_stay_readable_if_both_files_with_their_leader_epoch_are_set_back(broker):

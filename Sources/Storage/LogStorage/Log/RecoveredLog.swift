@@ -24,12 +24,12 @@ public struct RecoveredLog: Sendable {
     public var checkedBytes: Int64 {
         events.reduce(0) { if case .recovered(_, _, let bytes) = $1 { $0 + bytes } else { $0 } }
     }
-    /// Whether the log start checkpoint has an offset that was not believed, or that may be from before a restart of
-    /// the log. It has to be stored anew before the log reaches that offset.
+    /// Whether the log's checkpoint has to be stored again before the log takes records. Its recovery point is beyond the log's
+    /// end, or its start was not believed, or it may be from before a restart of the log.
     public var isCheckpointWrong: Bool {
         events.contains {
             switch $0 {
-            case .restarted, .startNotBelieved: true
+            case .endsBeforeRecoveryPoint, .restarted, .startNotBelieved: true
             default: false
             }
         }

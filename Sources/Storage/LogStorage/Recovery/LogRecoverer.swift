@@ -100,10 +100,10 @@ struct LogRecoverer {
         while try !readAll(recoveryPoint: known, recoveryEpoch: recoveryEpoch, start: checkpointed) { beginAgain() }
         try sealDamagedEnd()
         var end = segments[segments.count - 1].nextOffset
-        if let known, end < known {
+        if end < recoveryPoint {
             // The log was stopped cleanly, and yet its end is missing.
             if isClean { throw .badIndex }
-            events.append(.endsBeforeRecoveryPoint(end: end, recoveryPoint: known))
+            events.append(.endsBeforeRecoveryPoint(end: end, recoveryPoint: recoveryPoint))
         }
         let logStart = try isRestarted ? end : logStart(checkpointed, end: end, recoveryPoint: known)
         if end < logStart {

@@ -197,25 +197,63 @@ final class PartitionOpener {
         resources.change(in: opening.directory, job: { opening.run(environment, now: now) }) { [self] log in
             // The recovery state from the broker's start no longer applies, so a further attempt does not go through
             // the queue.
-            register(log) { [weak self] partition in
+            let retry: (PartitionLifecycle) -> Void = { [weak self] partition in
                 partition.enter(.exchanging)
                 self?.open(opening, completion: completion)
             }
-            completion()
+            register(log, retry: retry, completion: completion)
         }
     }
 
-    private func register(_ log: OpenedLog, retry: ((PartitionLifecycle) -> Void)? = nil) {
+    /// - Parameter completion: is called when the partition is open or offline.
+    private func register(
+        _ log: OpenedLog, retry: ((PartitionLifecycle) -> Void)? = nil, completion: @escaping () -> Void = {}
+    ) {
         guard let partition = roster[log.key] else { preconditionFailure("a partition stays while its log is opened") }
         switch log.outcome {
-        case .failure(let error): failed(partition, error, retry: retry)
-        case .success(let recovered): serve(partition, recovered)
+        case .failure(let error):
+            failed(partition, error, retry: retry)
+            completion()
+        case .success(let recovered):
+            for event in recovered.events { report(event, partition.id) }
+            correctCheckpoint(of: partition, recovered) { [self] in
+                serve(partition, recovered)
+                completion()
+            }
         }
+    }
+
+    /// Replaces a wrong checkpoint before the log takes records. Otherwise:
+    ///
+    /// 1. A disk loses the offsets 20 to 29 of a log whose recovery point is 30.
+    /// 2. The log acknowledges new records at offset 20, and the broker crashes before it has stored their leader epoch.
+    /// 3. Below the recovery point, a batch with an unknown epoch counts as damaged.
+    ///
+    /// `completion` is also called if the checkpoint cannot be written, since a log on a full disk has to be readable.
+    private func correctCheckpoint(
+        of partition: PartitionLifecycle, _ recovered: RecoveredLog, completion: @escaping () -> Void
+    ) {
+        guard recovered.isCheckpointWrong, !partition.isDeleted, let entry = topics[partition.topicID] else {
+            return completion()
+        }
+        // This instance is not served, because it would miss the changes of the metadata until the checkpoint is stored.
+        let hosted = makeHostedPartition(partition, of: entry, recovered)
+        resources.keep(hosted.checkpoint) { _ in completion() }
+    }
+
+    private func makeHostedPartition(
+        _ partition: PartitionLifecycle, of entry: TopicEntry, _ recovered: RecoveredLog
+    ) -> HostedPartition {
+        let rules = entry.rules(logs: resources.configuration.atStart.logs)
+        let log = Log(recovered)
+        let replica = Partition(
+            id: partition.id, topicID: entry.id, node: resources.environment.nodeID, log: log,
+            highWatermark: recovered.highWatermark)
+        return HostedPartition(replica, directory: partition.directory, rules: rules, metrics: entry.metrics, resources)
     }
 
     private func serve(_ partition: PartitionLifecycle, _ recovered: RecoveredLog) {
         resources.environment.progress.opened(checkedBytes: recovered.checkedBytes)
-        for event in recovered.events { report(event, partition.id) }
         // A replica that was removed while its log was being opened must not be served. Otherwise:
         //
         // 1. Its files are deleted, but the topic's entry keeps the replica.
@@ -224,15 +262,8 @@ final class PartitionOpener {
         guard !partition.isDeleted, let entry = topics[partition.topicID] else { return partition.enter(.open) }
         let number = Int(partition.id.partition)
         precondition(entry.partitions[number].hosted == nil, "a shard has one replica of a partition")
-        let replica = Partition(
-            id: partition.id, topicID: entry.id, node: resources.environment.nodeID, log: Log(recovered),
-            highWatermark: recovered.highWatermark)
-        let hosted = HostedPartition(
-            replica, directory: partition.directory,
-            rules: entry.rules(logs: resources.configuration.atStart.logs),
-            metrics: entry.metrics, resources)
+        let hosted = makeHostedPartition(partition, of: entry, recovered)
         entry.partitions[number].hosted = hosted
-        if recovered.isCheckpointWrong { resources.keep(hosted.checkpoint) { _ in } }
         // The checkpoints may lack this log, because they were damaged or are of an earlier version.
         if recovered.logEndOffset > 0 { resources.outcomes.markMoved(hosted) }
         opened(hosted)
