@@ -246,6 +246,8 @@ final class PartitionOpener {
     ) -> HostedPartition {
         let rules = entry.rules(logs: resources.configuration.atStart.logs)
         let log = Log(recovered)
+        // The topic's settings may have changed while the log was being opened, for example to a longer retention.
+        log.configure(resources.logConfiguration(of: partition.key, rules: rules))
         let replica = Partition(
             id: partition.id, topicID: entry.id, node: resources.environment.nodeID, log: log,
             highWatermark: recovered.highWatermark)
