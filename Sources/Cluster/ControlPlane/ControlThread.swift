@@ -179,7 +179,8 @@ package final class ControlThread {
             contacts = shards
             isolation = IsolationWatch(
                 loop, shards, gate: context.gate, respondedAt: { [unowned self] in cluster?.etcdRespondedAt },
-                isLeftBehind: { [unowned self] in cluster?.isLeftBehind ?? false })
+                isLeftBehind: { [unowned self] in cluster?.isLeftBehind ?? false },
+                metadataCurrentAt: { [unowned self] in cluster?.metadataCurrentAt ?? .distantFuture })
             stalls = StallWatch(context: context, loop: loop, shards: shards)
         case .publishStart(let done): publishStart(done)
         case .register(let endpoints, let done): register(endpoints, done)

@@ -1,4 +1,4 @@
-import MartletClocks
+public import MartletClocks
 public import MartletMetadata
 
 /// The metadata log of a cluster, in etcd. All brokers write to it, and the first write wins.
@@ -22,6 +22,8 @@ public final class EtcdMetadataLog: MetadataLog {
 
     /// The newest entry that was delivered. The next run should be given it as `Settings.remembered`.
     public var newestEntry: AppliedEntry { reader.newest }
+    /// The latest time at which etcd is known to have had no other entries than those that were delivered.
+    public var currentAt: MonotonicTime { reader.currentAt }
     /// Set while the log has stopped.
     public var problem: EtcdLogProblem? { reader.problem }
 

@@ -1,4 +1,5 @@
 import MartletBugInjection
+import MartletClocks
 import MartletFiles
 import MartletMetadata
 
@@ -37,6 +38,10 @@ final class LogReader {
     private var stops = 0
     /// The revision of the last look that ended with `resting`: a watch from the next revision on misses no entry.
     private(set) var revision: Int64 = 0
+    /// When that look began. Every entry that etcd had then is delivered.
+    private(set) var currentAt = MonotonicTime.distantPast
+    /// When the newest look began.
+    private var lookedAt = MonotonicTime.distantPast
     /// They are called when a look that begins later has ended with `resting`.
     private var waiting: [() -> Void] = []
     /// They are called when the present look ends with `resting`.
@@ -100,6 +105,7 @@ final class LogReader {
         served += waiting
         waiting = []
         state = .looking
+        lookedAt = client.timers.now
         let predecessor = newest
         let operations = LogView.operations(behind: predecessor.endOffset, limit: pageSize, keys)
         client.run(EtcdTransaction(operations)) { [self, stopsBefore = stops] result in
@@ -153,6 +159,7 @@ final class LogReader {
     private func rest(_ view: LogView) {
         guard history.isComplete(upTo: newest) else { return doubt { $0.doubt(head: view.head, newest: newest) } }
         revision = view.revision
+        currentAt = lookedAt
         let ended = served
         served = []
         state = .resting

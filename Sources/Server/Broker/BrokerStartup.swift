@@ -286,7 +286,9 @@ struct BrokerStartup {
                 setReachable: { reached in shard.post(.call { $0.partitions.roles.setReachableBrokers(reached) }) },
                 doubt: { brokers in shard.post(.call { $0.environment.lostBrokers.doubt(brokers) }) },
                 ping: { reply in shard.post(.call { _ in reply() }) },
-                metadataWasCopied: { pointers in shard.post(.call { $0.partitions.metadataWasCopied(with: pointers) }) }
+                metadataWasCopied: { pointers in shard.post(.call { $0.partitions.metadataWasCopied(with: pointers) })
+                },
+                confirmMetadata: { deadline in shard.post(.call { $0.partitions.confirmMetadata(until: deadline) }) }
             )
         }
         control.post(.watch(contacts))

@@ -27,6 +27,12 @@ final class ClusterMember {
     var etcdRespondedAt: MonotonicTime? { care.etcdRespondedAt }
     /// Whether the others go on without this broker, by metadata that it has not read.
     var isLeftBehind: Bool { neighbours.haveMovedOn(from: store.follower.image) }
+    /// The latest time at which this broker is known to have had every acknowledged change of the metadata.
+    ///
+    /// Only brokers make changes. So while etcd is away, the other brokers together can confirm that too.
+    var metadataCurrentAt: MonotonicTime {
+        max(store.metadataLog.currentAt, neighbours.confirmationTime(of: store.follower.image))
+    }
 
     /// - Parameters:
     ///   - kept: what the log directories still have of the last run.

@@ -89,6 +89,16 @@ final class FailureDetector {
         }
     }
 
+    /// The latest time at which no other active broker is known to have had newer metadata than `image`. It is the distant past if
+    /// there is no such time, or no other broker.
+    func confirmationTime(of image: ClusterImage) -> MonotonicTime {
+        let times = links.values.map { link -> MonotonicTime in
+            guard let view = link.view, view.endOffset <= image.position.offset + 1 else { return .distantPast }
+            return link.viewRequestedAt
+        }
+        return times.min() ?? .distantPast
+    }
+
     private func publishDoubts() {
         let now = Set(links.filter(\.value.isInDoubt).keys).subtracting(demoted)
         if now != inDoubt { doubted(now) }

@@ -45,7 +45,7 @@ final class PeerLink {
     /// Runs after a response whose report is suspicious.
     var onSuspiciousReport: () -> Void = {}
     /// When `view` was requested.
-    private var viewRequestedAt = MonotonicTime.distantPast
+    private(set) var viewRequestedAt = MonotonicTime.distantPast
     /// When the request was sent that has no response yet.
     private var requestedAt: MonotonicTime?
     /// The first `poll` since the newest response. Unlike `requestedAt`, it lasts over the loss of a connection.

@@ -77,17 +77,21 @@ package struct ShardContacts: Sendable {
     package let ping: @Sendable (_ reply: @escaping @Sendable () -> Void) -> Void
     /// Notifies the shard that the broker's copy of the metadata is durable, with these pointers into the bucket.
     package let metadataWasCopied: @Sendable (RemoteImage) -> Void
+    /// Notifies the shard that the metadata which it has been sent counts as current until this time.
+    package let confirmMetadata: @Sendable (_ deadline: MonotonicTime) -> Void
 
     package init(
         followers: @escaping @Sendable (_ reply: @escaping @Sendable ([NodeID: MonotonicTime]) -> Void) -> Void,
         setReachable: @escaping @Sendable (Set<NodeID>?) -> Void, doubt: @escaping @Sendable (Set<NodeID>) -> Void,
         ping: @escaping @Sendable (_ reply: @escaping @Sendable () -> Void) -> Void,
-        metadataWasCopied: @escaping @Sendable (RemoteImage) -> Void
+        metadataWasCopied: @escaping @Sendable (RemoteImage) -> Void,
+        confirmMetadata: @escaping @Sendable (_ deadline: MonotonicTime) -> Void
     ) {
         self.followers = followers
         self.setReachable = setReachable
         self.doubt = doubt
         self.ping = ping
         self.metadataWasCopied = metadataWasCopied
+        self.confirmMetadata = confirmMetadata
     }
 }

@@ -61,6 +61,7 @@ final class Compactor {
     private func compact() {
         guard !isStopped, settings.isEnabled, settings.threads > 0 else { return }
         statistics.lastLook = resources.loop.now
+        guard resources.isMetadataCurrent else { return }
         let slots = resources.environment.compaction.slots
         for index in resources.environment.directories.indices {
             let directory = DirectoryIndex(index)
@@ -159,7 +160,7 @@ final class Compactor {
             resources.outcomes.markMoved(hosted)
             report(hosted, outcome, compaction.duration)
             updateStatistics(with: outcome, directory: directory, duration: compaction.duration)
-            hosted.retention.logIsFree()
+            hosted.retention.runPostponedCheck()
         }
         for action in waiting.removeValue(forKey: compaction.key) ?? [] { action() }
         if case .success = outcome { compact() }

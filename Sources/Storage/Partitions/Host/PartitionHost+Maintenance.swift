@@ -4,7 +4,7 @@ import MartletDiskScheduler
 import MartletKafkaProtocol
 import MartletLogStorage
 import MartletReplication
-import MartletRuntime
+public import MartletRuntime
 
 /// Background maintenance, and shutdown.
 extension PartitionHost {
@@ -43,6 +43,14 @@ extension PartitionHost {
         }
         roles.start()
         compactor.start()
+    }
+
+    /// Lets the metadata count as current until `deadline`, and makes up for the retention checks that have waited.
+    public func confirmMetadata(until deadline: MonotonicTime) {
+        let wasCurrent = resources.isMetadataCurrent
+        resources.metadataDeadline = deadline
+        guard !wasCurrent, resources.isMetadataCurrent else { return }
+        for hosted in topics.hosted { hosted.retention.runPostponedCheck() }
     }
 
     private func enforceRetention() { for hosted in topics.hosted { hosted.retention.enforce() } }

@@ -183,7 +183,7 @@ extension HostedPartition: DiskClient {
 
     public func diskSynced() {
         advance()
-        retention.logIsFree()
+        retention.runPostponedCheck()
     }
 
     private func advance() {

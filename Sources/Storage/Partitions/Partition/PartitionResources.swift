@@ -26,6 +26,8 @@ final class PartitionResources {
     var members: ClusterMembers
     /// The newest metadata that the partitions have been given.
     var image = ClusterImage.empty
+    /// Until when `image` counts as current. The control plane sets it before it sends the first image.
+    var metadataDeadline = MonotonicTime.distantFuture
     /// The pointers in the copy of a cluster's metadata that this broker has written to its disk.
     var copiedPointers = ClusterImage.empty.remote
     /// Whether a round of the backup is taking its cut.
@@ -57,6 +59,13 @@ final class PartitionResources {
         health = DirectoryHealth(count: environment.directories.count)
         members = ClusterMembers(node: environment.nodeID, incarnationID: environment.incarnationID)
     }
+
+    /// Whether the topics' settings are known to be recent. Retention and compaction remove no records while they are not. Otherwise:
+    ///
+    /// 1. This broker is paused, or cut off from etcd. An operator raises the retention of a topic.
+    /// 2. The broker deletes a segment by the former retention.
+    /// 3. It returns and becomes the leader. The other replicas follow its log start, and delete those records too.
+    var isMetadataCurrent: Bool { loop.now < metadataDeadline }
 
     /// Runs a job that changes files on a thread of their log directory, and `completion` here with its result.
     func change<Result: Sendable>(

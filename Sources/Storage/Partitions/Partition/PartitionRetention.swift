@@ -36,12 +36,16 @@ public struct PartitionRetention {
         hosted.runQuery(log.confirmTimes(now: resources.loop.expiryTime)) { _ in deleteSegments(scope) }
     }
 
-    /// A sync, a compaction or a truncation of the log has ended.
-    func logIsFree() { if let scope = hosted.beginning.takePostponedCheck() { enforce(scope) } }
+    /// To be called when a sync, a compaction or a truncation of the log has ended, and when the metadata is current again.
+    func runPostponedCheck() { if let scope = hosted.beginning.takePostponedCheck() { enforce(scope) } }
 
     private func deleteSegments(_ scope: RetentionScope) {
         guard !resources.disk.isClosed else { return }
         if log.postponesRetention { return hosted.beginning.postpone(scope) }
+        if scope == .all, !resources.isMetadataCurrent {
+            hosted.beginning.postpone(scope)
+            return deleteSegments(.deletedRecords)
+        }
         if log.retainedOffset != nil, hosted.beginning.checkAfterUpload != .all {
             hosted.beginning.checkAfterUpload = scope
         }

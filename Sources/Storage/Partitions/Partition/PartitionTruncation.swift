@@ -306,6 +306,6 @@ final class PartitionTruncation {
         let queries = hosted.status.postponedQueries
         hosted.status.postponedQueries = []
         for query in queries { query() }
-        hosted.retention.logIsFree()
+        hosted.retention.runPostponedCheck()
     }
 }
