@@ -1,10 +1,12 @@
 """Topics whose old records are only in the bucket: what readers get, what is deleted, and what bad days do."""
 
 import contextlib
+import fcntl
 import itertools
 import json
 import os
 import shutil
+import signal
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -227,6 +229,38 @@ def test_retention_covers_both_tiers_but_spares_fresh_records_before_old_ones(ti
         wait_until(lambda start=start: offset(broker, EARLIEST) == start)
     produce(broker, "events", ["new"])
     assert read(broker, "events") == [(4, None, "new")]
+
+
+@contextlib.contextmanager
+def hanging_objects(backup):
+    """Opening an existing object waits, by Linux's file leases. Yields a function that says whether somebody waits."""
+    with contextlib.ExitStack() as stack:
+        files = [stack.enter_context(path.open("rb")) for path in backup.folder.glob("*/data/*")]
+        for file in files:
+            # The default signal for a waiting reader would end this process.
+            fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)
+            fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        yield lambda: any(fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK for file in files)
+
+
+@pytest.mark.nightly
+def test_a_round_that_waits_for_the_bucket_keeps_records_whose_retention_was_raised(tiered_broker, backup):
+    broker = tiered_broker
+    written_ms = int(time.time() * 1_000)
+    write_batch(broker, ["kept"], timestamp=written_ms)
+    offload(broker)
+    expiry_ms = int(time.time() * 1_000) + 20_000
+    configure(broker, f"retention.ms={expiry_ms - written_ms}")
+    # The first round after a start has to read the manifest.
+    assert broker.stop() == 0
+    with hanging_objects(backup) as is_read_waiting:
+        broker.start()
+        wait_until(is_read_waiting)
+        configure(broker, "retention.ms=-1")
+        wait_until(lambda: time.time() * 1_000 > expiry_ms)
+    checkpoint(broker)
+    let_a_second_pass(broker)
+    assert values(broker, "events") == ["kept"]
 
 
 def test_an_expired_record_does_not_take_earlier_ones_without_timestamps(make_broker, backup):

@@ -70,9 +70,12 @@ extension ShardChannel: LeaderLogs {
     }
 
     func pauseCompaction(of partition: LedPartition, completion: @escaping RemoteCompletion<PartitionCut>) {
+        let expiryTime = loop.expiryTime
         withLeader(of: partition, completion: completion) { hosted, reply in
             hosted.backup.pauseCompaction {
-                guard let cut = hosted.cut, cut.partition == partition else { return reply(.failure(.notLeader)) }
+                guard let cut = hosted.cut(expiryTime: expiryTime), cut.partition == partition else {
+                    return reply(.failure(.notLeader))
+                }
                 reply(.success(cut))
             }
         }

@@ -51,7 +51,7 @@ final class ShardCuts {
         if freezes { host.freezeHighWatermarks() }
         var next = Cut(round: round, time: loop.now, phase: .waiting)
         host.topics.forEachHosted { hosted in
-            guard let state = hosted.cut else { return }
+            guard let state = hosted.cut(expiryTime: loop.expiryTime) else { return }
             next.partitions.append(state)
             let uploadedEnd = view.image.remote[hosted.key].offsets.upperBound
             guard state.offsets.upperBound > uploadedEnd, view.image.isBackedUp(hosted.topicID) else { return }
@@ -133,12 +133,13 @@ extension HostedPartition {
     var led: LedPartition { LedPartition(key: key, leaderEpoch: replica.leaderEpoch) }
 
     /// The state of the log; nil unless this broker leads it and knows all that was committed.
-    var cut: PartitionCut? {
+    func cut(expiryTime: WallTime) -> PartitionCut? {
         guard replica.isHighWatermarkCurrent else { return nil }
         let end = replica.highWatermark
         return PartitionCut(
             partition: led, offsets: min(log.logStartOffset, end)..<end, size: log.size,
-            cleanedOffset: log.cleanedOffset, tiering: tieringSettings, isCompacted: log.isCompacted,
+            cleanedOffset: log.cleanedOffset, expiryTime: expiryTime, tiering: tieringSettings,
+            isCompacted: log.isCompacted,
             hasRemoteRecords: log.hasRemoteRecords)
     }
 

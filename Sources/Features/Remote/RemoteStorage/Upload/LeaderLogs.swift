@@ -1,4 +1,5 @@
 import MartletBytes
+public import MartletClocks
 import MartletLogStorage
 
 /// A partition that this broker leads, in one leader epoch.
@@ -23,13 +24,15 @@ public struct PartitionCut: Sendable {
     public let cleanedOffset: Int64
     /// Set if the topic has `remote.storage.enable`, or the pointer is still tiered.
     public let tiering: TieringSettings?
+    /// The time for deciding what is old enough to be deleted. It is no later than the cut.
+    let expiryTime: WallTime
     /// See `Log.isCompacted`.
     let isCompacted: Bool
     /// Whether the leader's disk lacks some of the records.
     let hasRemoteRecords: Bool
 
     public init(
-        partition: LedPartition, offsets: Range<Int64>, size: Int64, cleanedOffset: Int64,
+        partition: LedPartition, offsets: Range<Int64>, size: Int64, cleanedOffset: Int64, expiryTime: WallTime,
         tiering: TieringSettings? = nil, isCompacted: Bool = false, hasRemoteRecords: Bool = false
     ) {
         self.isCompacted = isCompacted
@@ -39,6 +42,7 @@ public struct PartitionCut: Sendable {
         self.offsets = offsets
         self.size = size
         self.cleanedOffset = cleanedOffset
+        self.expiryTime = expiryTime
     }
 }
 

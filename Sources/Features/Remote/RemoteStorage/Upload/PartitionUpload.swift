@@ -115,10 +115,15 @@ final class PartitionUpload {
 
     /// Removes the extents of a tiered partition that retention does not keep. The replicas then raise their logs' starts.
     ///
+    /// The settings are those of the cut, so the time has to be too. Otherwise:
+    ///
+    /// 1. The round waits for a slow bucket. Meanwhile an operator raises the retention.
+    /// 2. The records pass the former retention, and the round deletes them.
+    ///
     /// - Returns: the entry at which retention is undecided. After `replaceEntries`, another call gets further.
-    func enforceRetention(now: WallTime) -> ManifestEntry? {
+    func enforceRetention() -> ManifestEntry? {
         guard previous.isTiered, let manifest, let settings = cut.tiering else { return nil }
-        let expiry = settings.expiry(of: manifest, now: now)
+        let expiry = settings.expiry(of: manifest, now: cut.expiryTime)
         if let endOffset = expiry.endOffset { removeRecords(before: endOffset) }
         return expiry.undecided
     }

@@ -129,7 +129,7 @@ final class RoundUpload {
     private func enforceRetention(of upload: PartitionUpload, done: @escaping RemoteCompletion<Void>) {
         let bucket = writer.bucket
         while true {
-            let undecided = upload.enforceRetention(now: bucket.environment.expiryTime)
+            let undecided = upload.enforceRetention()
             guard let undecided, !isTimeUp else { break }
             if undecided.kind == .page { return enforceRetention(of: upload, within: undecided, done: done) }
             guard let verified = bucket.uploadTimes.verified(undecided) else {

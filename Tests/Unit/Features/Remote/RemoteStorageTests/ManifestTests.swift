@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletMetadata
 import Testing
 
@@ -37,7 +38,7 @@ import Testing
     ) -> RewritePlan? {
         let cut = PartitionCut(
             partition: LedPartition(key: Samples.partition, leaderEpoch: 4), offsets: 0..<1_000, size: logSize,
-            cleanedOffset: cleanedOffset, tiering: tiering)
+            cleanedOffset: cleanedOffset, expiryTime: .distantPast, tiering: tiering)
         return RewritePlan(for: manifest, cut: cut, store: Samples.store(fence: fence))
     }
 

@@ -78,7 +78,8 @@ import Testing
         page = location.object
         manifest.encodedSummary = LogSummary().encoded
         let cut = PartitionCut(
-            partition: LedPartition(key: Samples.partition, leaderEpoch: 4), offsets: 0..<6, size: 0, cleanedOffset: 0)
+            partition: LedPartition(key: Samples.partition, leaderEpoch: 4), offsets: 0..<6, size: 0, cleanedOffset: 0,
+            expiryTime: .distantPast)
         upload = PartitionUpload(
             cut: cut, previous: Samples.pointer(0..<6), rewrite: nil, store: Samples.store(), replicas: [1, 2])
         upload.begin(with: manifest)

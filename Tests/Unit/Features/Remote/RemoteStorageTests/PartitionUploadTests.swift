@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletController
 import MartletMetadata
 import Testing
@@ -12,7 +13,7 @@ import Testing
         previous.maxTimestamp = 9_000
         let cut = PartitionCut(
             partition: LedPartition(key: Samples.partition, leaderEpoch: 4), offsets: previous.offsets, size: 0,
-            cleanedOffset: 0, tiering: settings)
+            cleanedOffset: 0, expiryTime: .distantPast, tiering: settings)
         let upload = PartitionUpload(cut: cut, previous: previous, rewrite: nil, store: Samples.store(), replicas: [1])
         upload.begin(with: manifest)
         return upload
