@@ -432,7 +432,11 @@ def test_a_response_that_breaks_off_uses_up_no_delivery(broker, queue):
 
 
 @nightly
-def test_a_throttled_worker_is_refused_and_uses_up_no_delivery(broker, queue):
+def test_a_throttled_worker_is_refused_and_uses_up_no_delivery(make_broker):
+    # As in Kafka, a connection is throttled after its first response. With so few files, the API has one for a user's
+    # takes. Otherwise a take gets a second connection if the last take has responded, but has not ended yet.
+    broker = make_broker(settings=queues.SETTINGS, prefix=["prlimit", "--nofile=512:512"]).start()
+    queue = queues.Queue(broker)
     queue.call("quota", "set", "--default-client-id", "consumer_byte_rate=1000")
     queue.add(["x" * 100_000])
     acknowledge(broker, accept=take(broker, 1))
