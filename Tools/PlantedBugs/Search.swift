@@ -94,7 +94,7 @@ extension PlantedBug {
         case .frameNotSynced, .writeAheadNamesNotSynced, .refusedWriteConfirmed, .releasedBeforeSync,
             .checkpointCoversLaterFrames, .replayNotSynced, .flushToClosedFileNotSynced:
             [.broker]
-        case .recoveredLogsNotSynced: [.shortLives]
+        case .recoveredLogsNotSynced, .startTakenForClean: [.shortLives]
         case .confirmedAcrossGap, .truncationBeforeRelease, .compactionBeforeRelease, .tornFrameReplayed,
             .staleFramesReplayed, .releasedWritesReplayed:
             [.writeAhead]
@@ -103,8 +103,7 @@ extension PlantedBug {
             [.metadata]
         case .foundProposalWrittenAgain: [.metadataLog]
         case .unknownProposalTakenForStored, .predecessorNotChecked: [.etcdLog]
-        case .newDirectoryNotSynced, .startTakenForClean, .produceAcknowledgedBeforeSync,
-            .decisionAcknowledgedBeforeSync,
+        case .newDirectoryNotSynced, .produceAcknowledgedBeforeSync, .decisionAcknowledgedBeforeSync,
             .responseOvertakesAnother, .waiterForgottenAtStop:
             [.broker]
         case .acknowledgedBeforeReplication, .followerAheadOfSync, .truncatedToHighWatermark, .epochAdoptedFromFetch,
