@@ -14,7 +14,7 @@ from testkit.cli import Terminal, call, findings, run
 from testkit.clusters import Cluster
 from testkit.http_api import Api
 from testkit.raw import Raw
-from testkit.record_batches import crc32c
+from testkit.record_batches import crc32c, split_batches
 from testkit.replicated_topic import expect, write
 from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_until
@@ -96,6 +96,28 @@ def test_the_repair_of_one_batch_does_not_hide_another(cluster):
     follower.stop()
     segment(follower).write_bytes(right[:-1] + bytes([right[-1] ^ 1]))
     damage(follower)
+    follower.start()
+    assert verify(cluster, status=0) == []
+    assert segment(follower).read_bytes() == right
+
+
+def destroy_two_headers(batches):
+    first, second, third, *rest = batches
+    return [bytes(61) + first[61:], second, bytes(61) + third[61:], *rest]
+
+
+def insert_bytes(batches):
+    first, *rest = batches
+    return [first, b"x" * 100, *rest]
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("change", [destroy_two_headers, insert_bytes])
+def test_damage_that_hides_an_intact_batch_is_repaired(cluster, change):
+    right = fill(cluster, [1, 2, 3])
+    follower = cluster.brokers[1]
+    follower.stop()
+    segment(follower).write_bytes(b"".join(change(split_batches(right))))
     follower.start()
     assert verify(cluster, status=0) == []
     assert segment(follower).read_bytes() == right
