@@ -5,15 +5,13 @@ import json
 
 from confluent_kafka import Producer
 
-from testkit import cli, clients, clusters, raw, record_batches, transactions, wire
-from testkit.record_batches import build_batch
+from testkit import cli, clients, clusters, raw, record_batches, transactions
 from testkit.transactions import call
 from testkit.waiting import wait_for_value, wait_until
 
 SETTINGS = transactions.SETTINGS | {"auto.create.topics.enable": "false"}
 QUICK_COMPACTION = SETTINGS | {"log.cleaner.backoff.ms": 20, "log.initial.task.delay.ms": 100}
 COMPACTED = {"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"}
-READ_ONLY = 19
 
 
 def create(source, target, *arguments, name="m"):
@@ -73,27 +71,6 @@ def batches(brokers, topic, partition=0):
             return found
 
 
-def produce(broker, topic, *values, producer=(-1, -1, -1), partition=0):
-    """Sends one batch once; the response's row. `producer` is its id, its epoch and the sequence."""
-    producer_id, epoch, sequence = producer
-    batch = build_batch(
-        [("key", value) for value in values], producer_id=producer_id, producer_epoch=epoch, sequence=sequence
-    )
-    response = call(broker, "Produce", 8, **wire.produce_values(topic, {partition: batch}))
-    return response["responses"][0]["partitionResponses"][0]
-
-
-def write(broker, topic, *values, **options):
-    """The same until the batch is stored; its offset."""
-    row = wait_for_value(
-        lambda: produce(broker, topic, *values, **options),
-        lambda row: row["errorCode"] not in (3, 5, 6, READ_ONLY),
-        seconds=120,
-    )
-    assert row["errorCode"] == 0, row
-    return row["baseOffset"]
-
-
 def offsets(broker, group):
     """Offset, leader epoch and metadata by topic and partition."""
     return {
@@ -133,7 +110,7 @@ def keys(broker):
 
 def delete_customer_and_its_tombstone(source):
     write_keyed(source, "customer", None)
-    wait_until(lambda: write(source, "t", "rolls") and "customer" not in keys(source), seconds=120)
+    wait_until(lambda: raw.write(source, "t", "rolls") and "customer" not in keys(source), seconds=120)
 
 
 def elect(cluster, leader):

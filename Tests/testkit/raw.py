@@ -5,6 +5,11 @@ import socket
 
 from testkit import wire
 from testkit.record_batches import ATTRIBUTES_POSITION, build_batch, split_batches
+from testkit.waiting import wait_for_value
+
+UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER = 3, 5, 6
+# A mirrored topic also responds with this code, until it is promoted.
+NOT_ENOUGH_REPLICAS = 19
 
 
 class Raw:
@@ -102,6 +107,27 @@ def producer_id(broker):
         response = connection.call("InitProducerId", 0, transactionalId=None)
     assert response["errorCode"] == 0
     return response["producerId"]
+
+
+def produce(broker, topic, *values, producer=(-1, -1, -1), partition=0):
+    """Sends one batch once, and returns the response's row. `producer` is its id, its epoch and the sequence."""
+    producer_id, epoch, sequence = producer
+    batch = build_batch(
+        [("key", value) for value in values], producer_id=producer_id, producer_epoch=epoch, sequence=sequence
+    )
+    with contextlib.closing(Raw(broker)) as connection:
+        response = connection.call("Produce", 8, **wire.produce_values(topic, {partition: batch}))
+    return response["responses"][0]["partitionResponses"][0]
+
+
+def write(broker, topic, *values, **options):
+    """Repeats `produce` until the partition takes records, and returns the batch's offset."""
+    not_ready = (UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS)
+    row = wait_for_value(
+        lambda: produce(broker, topic, *values, **options), lambda row: row["errorCode"] not in not_ready, seconds=120
+    )
+    assert row["errorCode"] == 0, row
+    return row["baseOffset"]
 
 
 def delete_records(broker, topic, before):

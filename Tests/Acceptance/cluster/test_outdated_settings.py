@@ -1,13 +1,12 @@
 """A broker that may have missed a change of a topic's settings removes no records by the former ones."""
 
-import contextlib
 import time
 
 import pytest
 
 from testkit.cli import call
 from testkit.clusters import Cluster, Relay, stopped_etcd
-from testkit.raw import Raw
+from testkit.raw import write
 from testkit.replicated_topic import create
 from testkit.waiting import wait_until
 
@@ -16,14 +15,6 @@ SETTINGS = {"log.retention.check.interval.ms": 100, "log.initial.task.delay.ms":
 # Long enough to raise the limit, and for a broker to notice that it is cut off.
 EXPIRY_SECONDS = 15
 FIRST_SEGMENT = "t-0/00000000000000000000.log"
-
-
-def write(cluster, value):
-    """Appends a record with a constant key to the topic t."""
-    with contextlib.closing(Raw(cluster.brokers[0])) as connection:
-        connection.send_produce("t", [(b"key", value)])
-        error, _, _ = connection.receive_produce()
-    assert error == 0
 
 
 def has_oldest_record(broker):
@@ -50,7 +41,7 @@ def test_a_broker_that_is_cut_off_from_etcd_keeps_records_whose_limit_was_raised
         for value in (b"oldest", b"newer", b"newest"):
             # Each record begins a segment if its time is later than that of the one before.
             time.sleep(0.01)
-            write(cluster, value)
+            write(first, "t", value)
         expiry = time.time() + EXPIRY_SECONDS
         wait_until(lambda: has_oldest_record(third))
         relay.is_cut = True
@@ -69,7 +60,7 @@ def test_retention_goes_on_while_no_broker_has_etcd(tmp_path):
     with Cluster(tmp_path, SETTINGS) as cluster:
         create(cluster)
         cluster.call("config", "set", "--topic", "t", f"retention.ms={EXPIRY_SECONDS * 1000}")
-        write(cluster, b"oldest")
+        write(cluster.brokers[0], "t", b"oldest")
         wait_until(lambda: all(map(has_oldest_record, cluster.brokers)))
         with stopped_etcd(cluster):
             wait_until(lambda: not any(map(has_oldest_record, cluster.brokers)))

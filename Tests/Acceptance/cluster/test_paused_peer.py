@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from testkit import mirrors, wire
+from testkit import mirrors, raw, wire
 from testkit.clusters import Cluster
 from testkit.record_batches import build_batch
 from testkit.transactions import call
@@ -43,7 +43,7 @@ def test_a_duplicate_with_acks_1_does_not_wait_for_followers(cluster):
     node = describe_partition(cluster.brokers[0])["leaderId"]
     leader = cluster.brokers[node - 1]
     followers = [broker for broker in cluster.brokers if broker is not leader]
-    mirrors.write(leader, "t", "first")
+    raw.write(leader, "t", "first")
     batch = build_batch([("key", "value")], producer_id=9, producer_epoch=0, sequence=0)
     request = wire.produce_values("t", {0: batch}, acks=1)
     with paused(followers[0]), paused(followers[1]):

@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from testkit import cli, clusters, history, http_api, mirrors, registries
+from testkit import cli, clusters, history, http_api, mirrors, raw, registries
 from testkit.backups import TIERED_ARGUMENTS, Backup, checkpoint
 from testkit.brokers import StartFailed
 from testkit.selection import SEED, need
@@ -47,7 +47,7 @@ def check_that_it_stays_secured(broker):
 
 def use_every_feature(cluster, source, step):
     """Through each broker, so that old and new ones forward to each other."""
-    mirrors.write(source, "mirrored", f"step {step}")
+    raw.write(source, "mirrored", f"step {step}")
     for node, broker in enumerate(cluster.brokers):
         name = f"step{step}node{node}"
         registries.Registry(broker).register(name, registries.avro(name))

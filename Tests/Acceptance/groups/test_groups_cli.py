@@ -13,7 +13,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from testkit import http_api, mirrors, transactions
+from testkit import http_api, mirrors, raw, transactions
 from testkit.cli import martlet
 from testkit.paths import BINARY
 from testkit.raw import Raw
@@ -208,7 +208,7 @@ def test_a_time_between_records_is_found(broker, orders):
 def test_a_reset_to_the_current_offset_does_not_hide_a_truncation(broker, orders):
     broker.stop()
     broker.start()
-    mirrors.write(broker, orders, *"abcdef")
+    raw.write(broker, orders, *"abcdef")
     # Epoch 0 ends at offset 20, so this group has read records that the log has lost.
     mirrors.commit(broker, "g", orders, 25, epoch=0)
     ok(broker, "group", "reset-offsets", "g", "--all-topics", "--to-current", "--execute")

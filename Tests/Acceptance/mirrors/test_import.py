@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 from confluent_kafka.admin import AdminClient
 
-from testkit import brokers, clients, mirrors, registries, sasl, secured, selection, transactions
+from testkit import brokers, clients, mirrors, raw, registries, sasl, secured, selection, transactions
 from testkit.cli import call, findings, run
 from testkit.reserved_ports import reserve_port
 from testkit.transactional_clients import Confluent, begin_with
@@ -69,7 +69,7 @@ def kafka(tmp_path_factory):
         clients.create_topic(kafka, "taken")
         clients.create_topic(kafka, "_schemas", **{"cleanup.policy": "compact"})
         registries.Registry(kafka).copy_in([registries.stored("orders-value", 41, registries.avro("Order"))])
-        mirrors.write(kafka, "orders", "one", "two")
+        raw.write(kafka, "orders", "one", "two")
         mirrors.commit(kafka, "billing", "orders", 1)
         call(kafka, "acl", "grant", "alice", "write", "ord*")
         call(kafka, "acl", "grant", "carol", "read", "orders", "--group", "billing")
@@ -172,7 +172,7 @@ def test_an_import_stays_in_step_until_the_switch(kafka, make_broker):
     call(kafka, "quota", "unset", "--user", "alice", "consumer_byte_rate")
     call(kafka, "quota", "unset", "--default-client-id", "request_percentage")
     wait_until(lambda: len(quotas(kafka)) == 1, seconds=120)
-    mirrors.write(kafka, "orders", "three")
+    raw.write(kafka, "orders", "three")
     mirrors.commit(kafka, "billing", "orders", 3)
     mirrors.promote(target, name="import")
     assert len(acls(kafka)) == 3 and acls(target) == acls(kafka) | own_acls

@@ -5,7 +5,7 @@ The source is Martlet here.
 
 import pytest
 
-from testkit import clients, mirrors, registries, secured, transactions
+from testkit import clients, mirrors, raw, registries, secured, transactions
 from testkit.cli import call, findings, run
 from testkit.clusters import Cluster
 from testkit.reserved_ports import reserve_port
@@ -32,7 +32,7 @@ def test_each_topic_is_mirrored_or_named(source, target):
     for topic in "__heartbeat.shop", "__martlet-mirror-old", "a.b", "spared":
         clients.create_topic(source, topic)
     clients.create_topic(target, "a_b")
-    mirrors.write(source, "__heartbeat.shop", "one")
+    raw.write(source, "__heartbeat.shop", "one")
     arguments = ["import", "--from", source.address, "--exclude", "spared"]
     listed = call(target, *arguments, "--dry-run")
     assert "1 topic, 1 partition" in listed and "spared" in listed and call(target, "topic", "list") == "a_b\n"

@@ -10,9 +10,10 @@ from confluent_kafka import Producer
 
 from testkit import clients, mirrors, raw, transactions
 from testkit.cli import call, martlet, run
-from testkit.mirrors import batches, write
+from testkit.mirrors import batches
 from testkit.paths import BINARY
 from testkit.programs import Program
+from testkit.raw import write
 from testkit.reserved_ports import reserve_port
 from testkit.transactional_clients import Confluent, begin_with
 from testkit.waiting import wait_until
@@ -122,9 +123,9 @@ def test_a_producer_that_gives_up_is_told_the_mirror(source, target):
 
 def test_a_refused_batch_is_not_overtaken_at_the_switch(source, target):
     copy(source, target)
-    assert mirrors.produce(target, "t", "first", producer=(7, 0, 0))["errorCode"] == mirrors.READ_ONLY
+    assert raw.produce(target, "t", "first", producer=(7, 0, 0))["errorCode"] == raw.NOT_ENOUGH_REPLICAS
     mirrors.promote(target, "--now")
-    assert mirrors.produce(target, "t", "second", producer=(7, 0, 1))["errorCode"] == mirrors.READ_ONLY
+    assert raw.produce(target, "t", "second", producer=(7, 0, 1))["errorCode"] == raw.NOT_ENOUGH_REPLICAS
     write(target, "t", "first", producer=(7, 0, 0))
     write(target, "t", "second", producer=(7, 0, 1))
     assert transactions.read(target, "t") == [["first", "second"]]
@@ -358,7 +359,7 @@ def test_records_that_the_source_takes_back_halt_the_partition(source, target, i
     mirrors.promote(target, "t", "--now")
     write(target, "t", "own")
     assert transactions.read(target, "t") == [["kept", "taken back", "own"]]
-    assert mirrors.produce(target, "two", "early")["errorCode"] == mirrors.READ_ONLY
+    assert raw.produce(target, "two", "early")["errorCode"] == raw.NOT_ENOUGH_REPLICAS
 
 
 def test_a_transaction_whose_end_the_source_has_compacted_away_halts(make_broker, target):

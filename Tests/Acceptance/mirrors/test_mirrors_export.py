@@ -12,9 +12,9 @@ from confluent_kafka.admin import AdminClient, ConfigResource
 from testkit import brokers, clients, mirrors, raw, selection, transactions
 from testkit.cli import call, run
 from testkit.disks import back_up, restore
-from testkit.mirrors import write
 from testkit.paths import BINARY
 from testkit.programs import Program
+from testkit.raw import write
 from testkit.transactional_clients import Confluent, begin_with
 from testkit.waiting import wait_until
 

@@ -76,8 +76,8 @@ def test_50_kills_with_one_broker(make_broker):
 def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path):
     source = make_broker("source", settings=mirrors.SETTINGS).start()
     clients.create_topic(source, "tail")
-    mirrors.write(source, "tail", "deleted")
-    mirrors.write(source, "tail", "copied", producer=(7, 0, 0))
+    raw.write(source, "tail", "deleted")
+    raw.write(source, "tail", "copied", producer=(7, 0, 0))
     assert raw.delete_records(source, "tail", before=1) == 0
     mirrors.commit(source, "g", "tail", 2)
     with clusters.Cluster(tmp_path, {"offsets.topic.num.partitions": 3}) as cluster:
@@ -109,7 +109,7 @@ def test_kills_with_three_brokers_and_during_the_promotion(make_broker, tmp_path
             running = [each for each in cluster.brokers if each.process.poll() is None]
             wait_until(
                 lambda: (
-                    rows.extend(mirrors.produce(each, "tail", value, producer=(7, 0, 0)) for each in running)
+                    rows.extend(raw.produce(each, "tail", value, producer=(7, 0, 0)) for each in running)
                     or any(row["errorCode"] == 0 for row in rows)
                 ),
                 seconds=120,

@@ -110,7 +110,7 @@ def test_own_settings_are_kept_and_hold_up_the_promotion(source, target):
 def test_a_run_until_the_end_waits_for_a_problem_of_its_last_round(source, target):
     call(source, "topic", "create", "jobs", "--partitions", "1")
     for _ in range(200):
-        mirrors.write(source, "jobs", "x" * 1_000)
+        raw.write(source, "jobs", "x" * 1_000)
     call(target, "config", "set", "--group", "workers", "share.auto.offset.reset=latest")
     command = ["mirror", "run", "--name", "m", "--from", source.address, "jobs", "--throttle", "1K", "--until-end"]
     with Terminal(*command, "-b", target.address) as running:

@@ -13,7 +13,7 @@ from kafka.record.legacy_records import LegacyRecordBatchBuilder
 from testkit import brokers, clients, clusters, mirrors, secured, transactions
 from testkit.cli import call, run
 from testkit.codec import sized
-from testkit.mirrors import write
+from testkit.raw import write
 from testkit.reserved_ports import reserve_ports
 from testkit.selection import need
 from testkit.waiting import wait_until

@@ -4,7 +4,8 @@ import pytest
 
 from testkit import clients, mirrors, transactions
 from testkit.cli import call, run
-from testkit.mirrors import COMPACTED, delete_customer_and_its_tombstone, keys, write, write_keyed
+from testkit.mirrors import COMPACTED, delete_customer_and_its_tombstone, keys, write_keyed
+from testkit.raw import write
 from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet

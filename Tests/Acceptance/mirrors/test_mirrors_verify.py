@@ -10,7 +10,7 @@ from confluent_kafka import Producer
 
 from testkit import clients, mirrors, raw, transactions
 from testkit.cli import call, run
-from testkit.mirrors import write
+from testkit.raw import write
 from testkit.transactional_clients import Confluent, begin_with
 from testkit.waiting import wait_until
 

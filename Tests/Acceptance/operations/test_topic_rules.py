@@ -14,7 +14,7 @@ from confluent_kafka.admin import (
     NewTopic,
 )
 
-from testkit import http_api, mirrors, pages, queues
+from testkit import http_api, mirrors, pages, queues, raw
 from testkit.authorization_scenarios import join_streams
 from testkit.brokers import StartFailed
 from testkit.cli import Terminal, call, run
@@ -121,7 +121,7 @@ def test_a_mirror_that_may_not_get_its_sources_partitions_is_not_promoted(make_b
     call(source, "topic", "create", "orders", "--partitions", "2")
     mirrors.create(source, target, "orders")
     call(source, "topic", "alter", "orders", "--partitions", "3")
-    mirrors.write(source, "orders", b"tea", partition=2)
+    raw.write(source, "orders", b"tea", partition=2)
     wait_until(lambda: "must be at most 2" in run(target, "mirror", "status", "m").stdout)
     assert "only the source has this partition" in run(target, "mirror", "verify", "m").stdout
     with Terminal("mirror", "promote", "m", "--quiet", "0", "--bootstrap", target.address) as promotion:
@@ -157,7 +157,7 @@ def test_a_mirror_that_may_not_create_a_topic_is_not_promoted(make_broker):
     call(source, "topic", "create", "orders")
     mirrors.create(source, target, "*")
     call(source, "topic", "create", "ledger")
-    mirrors.write(source, "ledger", b"tea")
+    raw.write(source, "ledger", b"tea")
     with Terminal("mirror", "promote", "m", "--quiet", "0", "--bootstrap", target.address) as promotion:
         promotion.read_until("the rules for topics refuse ledger")
         call(target, "config", "unset", "--broker", "default", rule)

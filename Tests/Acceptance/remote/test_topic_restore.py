@@ -7,7 +7,7 @@ import time
 import pytest
 from confluent_kafka import TopicPartition
 
-from testkit import backups, mirrors, queues, raw
+from testkit import backups, queues, raw
 from testkit.backups import TIERED, Backup, checkpoint, committed, numbers, produce, read, values
 from testkit.cli import Terminal, call, run
 from testkit.clients import create_topic
@@ -106,10 +106,10 @@ def test_a_topic_that_was_created_again_is_not_overwritten(broker, backup):
 def write_beyond_a_point(broker, **settings):
     """The point has the offsets below 10, and the topic those below 20. No producer is idempotent."""
     create_topic(broker, "orders", **settings, **{"retention.ms": "-1"})
-    mirrors.write(broker, "orders", *["restored"] * 10)
+    raw.write(broker, "orders", *["restored"] * 10)
     backups.commit(broker, "billing", "orders", 4)
     point = checkpoint(broker)["point"]
-    mirrors.write(broker, "orders", *["lost"] * 9, "last")
+    raw.write(broker, "orders", *["lost"] * 9, "last")
     return point
 
 

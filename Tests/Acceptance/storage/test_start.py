@@ -2,7 +2,6 @@
 word.
 """
 
-import contextlib
 import re
 import shutil
 
@@ -117,11 +116,8 @@ def test_start_without_recovery_points_does_not_truncate_a_small_log_with_a_gap_
 @pytest.mark.parametrize("has_checkpoint", [True, False])
 def test_new_records_survive_a_crash_after_a_start_with_a_log_that_has_lost_its_end(broker, has_checkpoint):
     def write(topic, count):
-        with contextlib.closing(raw.Raw(broker)) as connection:
-            for _ in range(count):
-                connection.send_produce(topic, [(b"key", b"v" * 500)])
-                error, _, _ = connection.receive_produce()
-                assert error == 0
+        for _ in range(count):
+            raw.write(broker, topic, b"v" * 500)
 
     # While many logs take records, the broker syncs only its write-ahead log, and not their leader epochs.
     topics = [*(f"other-{number}" for number in range(12)), "kept"]
