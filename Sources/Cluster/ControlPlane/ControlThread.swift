@@ -26,6 +26,7 @@ package final class ControlThread {
     private var migrationFromEtcd: MigrationFromEtcd?
     private var contacts: [ShardContacts] = []
     private var isolation: IsolationWatch?
+    private var metadataLease: MetadataLease?
     private var stalls: StallWatch?
     private let publisher = MetadataPublisher()
     private let controllerEvents: ControllerEventManager
@@ -179,8 +180,9 @@ package final class ControlThread {
             contacts = shards
             isolation = IsolationWatch(
                 loop, shards, gate: context.gate, respondedAt: { [unowned self] in cluster?.etcdRespondedAt },
-                isLeftBehind: { [unowned self] in cluster?.isLeftBehind ?? false },
-                metadataCurrentAt: { [unowned self] in cluster?.metadataCurrentAt ?? .distantFuture })
+                isLeftBehind: { [unowned self] in cluster?.isLeftBehind ?? false })
+            metadataLease = MetadataLease(
+                loop, shards, metadataCurrentAt: { [unowned self] in cluster?.metadataCurrentAt ?? .distantFuture })
             stalls = StallWatch(context: context, loop: loop, shards: shards)
         case .publishStart(let done): publishStart(done)
         case .register(let endpoints, let done): register(endpoints, done)

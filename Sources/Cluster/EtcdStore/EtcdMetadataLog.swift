@@ -22,7 +22,7 @@ public final class EtcdMetadataLog: MetadataLog {
 
     /// The newest entry that was delivered. The next run should be given it as `Settings.remembered`.
     public var newestEntry: AppliedEntry { reader.newest }
-    /// The latest time at which etcd is known to have had no other entries than those that were delivered.
+    /// When the last complete read began. Every entry that etcd had at that time has been delivered.
     public var currentAt: MonotonicTime { reader.currentAt }
     /// Set while the log has stopped.
     public var problem: EtcdLogProblem? { reader.problem }

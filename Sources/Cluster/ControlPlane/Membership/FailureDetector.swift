@@ -89,8 +89,9 @@ final class FailureDetector {
         }
     }
 
-    /// The latest time at which no other active broker is known to have had newer metadata than `image`. It is the distant past if
-    /// there is no such time, or no other broker.
+    /// When all other active brokers last confirmed that `image` has every change that they have.
+    ///
+    /// It is the distant past if one of them has newer metadata or has yet to respond, and if this is the only broker.
     func confirmationTime(of image: ClusterImage) -> MonotonicTime {
         let times = links.values.map { link -> MonotonicTime in
             guard let view = link.view, view.endOffset <= image.position.offset + 1 else { return .distantPast }

@@ -10,8 +10,6 @@ import MartletRuntime
 /// Others may have elected new leaders by then. What a leader accepts without its followers would be truncated later.
 /// If another broker shows that they have, this one accepts no connections until it has caught up, so that its clients
 /// use the others.
-///
-/// It also tells the shards for how long their metadata counts as current. Retention and compaction wait while it does not.
 final class IsolationWatch {
     private static let interval = Interval.seconds(1)
     private static let lease = Interval.seconds(Int64(OwnLease.seconds))
@@ -23,29 +21,23 @@ final class IsolationWatch {
     private let respondedAt: () -> MonotonicTime?
     /// Whether the others go on without this broker, by metadata that it has not read.
     private let isLeftBehind: () -> Bool
-    /// When this broker last had every change of the metadata; the distant future for a broker that is alone.
-    private let metadataCurrentAt: () -> MonotonicTime
     private let log = Logger(label: "cluster")
     private var isSilent = false
     private var isClosed = false
-    private var isMetadataCurrent = true
 
     init(
         _ loop: EventLoop, _ shards: [ShardContacts], gate: ConnectionGate, respondedAt: @escaping () -> MonotonicTime?,
-        isLeftBehind: @escaping () -> Bool, metadataCurrentAt: @escaping () -> MonotonicTime
+        isLeftBehind: @escaping () -> Bool
     ) {
         self.loop = loop
         self.shards = shards
         self.gate = gate
         self.respondedAt = respondedAt
         self.isLeftBehind = isLeftBehind
-        self.metadataCurrentAt = metadataCurrentAt
-        confirmMetadata()
         loop.repeat(every: IsolationWatch.interval) { [weak self] in self?.look() }
     }
 
     private func look() {
-        confirmMetadata()
         let wasSilent = isSilent
         isSilent = respondedAt().map { loop.now - $0 >= IsolationWatch.lease } ?? false
         if isSilent {
@@ -59,19 +51,6 @@ final class IsolationWatch {
         )
         isClosed = true
         gate.close()
-    }
-
-    /// The shards get a deadline, so that it also passes for them while this thread or the whole process is paused.
-    private func confirmMetadata() {
-        let deadline = metadataCurrentAt() + IsolationWatch.lease
-        for shard in shards { shard.confirmMetadata(deadline) }
-        let wasCurrent = isMetadataCurrent
-        isMetadataCurrent = loop.now < deadline
-        if wasCurrent, !isMetadataCurrent {
-            log.info("retention and compaction wait: this broker may have missed a change of the settings")
-        } else if !wasCurrent, isMetadataCurrent {
-            log.info("retention and compaction go on: this broker has the current settings")
-        }
     }
 
     /// To be called when the shards have been sent a change of the metadata.
