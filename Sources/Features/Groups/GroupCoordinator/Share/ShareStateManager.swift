@@ -12,7 +12,7 @@ public enum ShareStateCommand: Sendable {
     /// A partition's leader becomes the only writer of its state, which it gets. The value is the first state, if there
     /// is none.
     case claim(TopicIDPartition, SharePartitionValue, creating: ShareClaimCreation)
-    /// Fails with FENCED_STATE_EPOCH unless the value has the newest claim.
+    /// Fails with FENCED_STATE_EPOCH unless the value has the newest claim, and the partition still has that claim's leader epoch.
     case write(TopicIDPartition, SharePartitionValue)
     /// Gets all states, with those that added partitions will begin with.
     case read
@@ -200,10 +200,18 @@ struct ShareStateManager {
         return replaced
     }
 
+    /// Stores a leader's state. A former leader is refused even before its successor has claimed the state. Otherwise:
+    ///
+    /// 1. The leader is paused and deposed. An operator gives the group a dead-letter topic.
+    /// 2. The former leader resumes, and the lock of a last delivery ends before it has read the new settings.
+    /// 3. It stores the record as finished, without a dead letter.
     private func write(
         _ value: SharePartitionValue, to partition: TopicIDPartition, effects: inout Effects<GroupMachine>
     ) throws(MemberRefusal) {
         guard let stored = states[partition], stored.claim == value.claim else {
+            throw MemberRefusal(code: .fencedStateEpoch, message: "")
+        }
+        if let leaderEpoch = leaderEpoch(of: partition), stored.leaderEpoch < leaderEpoch.rawValue {
             throw MemberRefusal(code: .fencedStateEpoch, message: "")
         }
         // A write that was overtaken is part of the one that has overtaken it.

@@ -53,8 +53,10 @@ final class DeadLetterWriter {
             return
         }
         state = .writing
-        let attempt = DeadLetterAttempt(partition: partition, letters: letters, topic: topic, users: clearance.users) {
-            [self] outcome in
+        let attempt = DeadLetterAttempt(
+            partition: partition, letters: letters, topic: topic, copiesRecords: partition.rules.copiesRecords,
+            users: clearance.users
+        ) { [self] outcome in
             switch outcome {
             case .written(let offsets, let lacksOriginals):
                 finish(offsets, lacksOriginals: lacksOriginals, in: partition)
@@ -98,6 +100,7 @@ private struct DeadLetterAttempt {
     let partition: SharePartition
     let letters: DeadLetters
     let topic: String
+    let copiesRecords: Bool
     /// Those whose quotas apply.
     let users: [ActingUser]
     let completion: (Outcome) -> Void
@@ -142,7 +145,7 @@ private struct DeadLetterAttempt {
                 environment.loop.schedule(after: SharePartition.downloadPollInterval) { readOriginals() }
             case .success(let originals):
                 encode(originals: originals.bytes, below: highWatermark)
-            case .failure(let error) where error.code == .corruptMessage || !partition.rules.copiesRecords:
+            case .failure(let error) where error.code == .corruptMessage || !copiesRecords:
                 // Only the first letter goes without its record. The next record may be readable.
                 encode(originals: [], below: 0)
             case .failure(let error):
@@ -160,7 +163,7 @@ private struct DeadLetterAttempt {
         let largestBatch = min(
             entry.configuration.maxMessageBytes, environment.deadLetterQuotas.largestBatch(of: users))
         let limits = DeadLetters.Limits(
-            copiesRecords: partition.rules.copiesRecords, maxMessageBytes: largestBatch,
+            copiesRecords: copiesRecords, maxMessageBytes: largestBatch,
             segmentBytes: entry.configuration.segmentBytes, requestBytes: environment.settings.maximumRequestBytes)
         let lacksOriginals = originals.isEmpty && letters.firstOffset < partition.hosted.log.logStartOffset
         // `Log.isCompacted` also holds for a log whose gaps have other causes.
@@ -183,8 +186,13 @@ private struct DeadLetterAttempt {
     }
 
     /// While this attempt waited, a permission may have ended, or other partitions may have used up a quota.
+    ///
+    /// The group's settings may have changed too. Copies must not go to a topic for which they are no longer meant.
     private func checkClearanceAgain() -> String? {
-        DeadLetterClearance(for: partition, topic: topic).problemOfAllRecords()
+        guard partition.rules.deadLetterTopic == topic, partition.rules.copiesRecords == copiesRecords else {
+            return "the group's settings for dead letters have changed"
+        }
+        return DeadLetterClearance(for: partition, topic: topic).problemOfAllRecords()
     }
 
     private func send(_ batch: DeadLetters.Batch, to key: TopicIDPartition, lacksOriginals: Bool) {

@@ -1,0 +1,79 @@
+"""A group's settings change while a broker of its cluster is paused."""
+
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from testkit import http_api, queues, transactions
+from testkit.clusters import Cluster
+from testkit.gray_failures import paused
+from testkit.queues import NO_COPY, TAKES_LETTERS, acknowledge, numbers, take
+from testkit.waiting import wait_until
+
+pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
+SETTINGS = queues.REPLICATED | {"martlet.shards": 3, "offsets.topic.num.partitions": 1}
+TOPIC = "errors.deadletterqueue.topic.name"
+COPY = "errors.deadletterqueue.copy.record.enable"
+GROUP_RESOURCE = 32
+LOCK_SECONDS = 10
+
+
+@pytest.fixture
+def cluster(tmp_path, request):
+    with Cluster(tmp_path, SETTINGS) as cluster:
+        request.node.brokers = cluster.brokers
+        yield cluster
+
+
+@pytest.fixture
+def queue(cluster):
+    """Broker 1 has the group's coordinator, and broker 2 has the only replica of the jobs."""
+    queue = queues.Queue(cluster, replicas=3)
+    cluster.call("group", "reset-offsets", "workers", "--topic", "jobs", "--to-earliest", "--execute")
+    queue.set("min.insync.replicas=1", topic="jobs")
+    cluster.call("cluster", "move", "jobs", "--to", "2")
+    cluster.call("cluster", "move", "__consumer_offsets", "--to", "1")
+    cluster.call("cluster", "move", "__consumer_offsets:0", "--to", "1,2,3")
+    queue.add([0])
+    return queue
+
+
+def configure(broker, settings):
+    """Changes the group's settings with one request, for which no other broker is needed."""
+    changes = [{"name": name, "configOperation": 0, "value": value} for name, value in settings.items()]
+    resource = {"resourceType": GROUP_RESOURCE, "resourceName": "workers", "configs": changes}
+    response = transactions.call(broker, "IncrementalAlterConfigs", 0, resources=[resource])
+    assert response["responses"][0]["errorCode"] == 0
+
+
+def test_a_deposed_leader_gives_up_no_job_whose_delivery_limit_was_raised(cluster, queue):
+    coordinator, leader, _ = cluster.brokers
+    cluster.call("config", "unset", "--group", "workers", TOPIC)
+    queue.set("share.delivery.count.limit=2", f"share.record.lock.duration.ms={LOCK_SECONDS * 1000}")
+    acknowledge(leader, release=take(leader, 1))
+    take(leader, 1)
+    lock_end = time.monotonic() + LOCK_SECONDS
+    with paused(leader):
+        cluster.await_fence(leader)
+        configure(coordinator, {"share.delivery.count.limit": "10"})
+        wait_until(lambda: time.monotonic() > lock_end)
+    cluster.heal()
+    assert numbers(take(coordinator, 1)) == [0]
+
+
+def test_a_waiting_dead_letter_copies_no_job_into_the_former_topic(cluster, queue):
+    coordinator, leader, follower = cluster.brokers
+    queue.set(NO_COPY)
+    cluster.call("topic", "create", "dlq.private", "--config", f"{TAKES_LETTERS}=true")
+    jobs = take(leader, 1)
+    states = coordinator.data / "__consumer_offsets-0/00000000000000000000.log"
+    size = states.stat().st_size
+    with ThreadPoolExecutor() as pool, paused(follower):
+        # The dead letter waits until the follower has the state with the rejected job.
+        pool.submit(acknowledge, leader, reject=jobs)
+        wait_until(lambda: states.stat().st_size > size)
+        configure(leader, {TOPIC: "dlq.private", COPY: "true"})
+    queue.await_end()
+    assert queue.letters() == []
+    assert [letter["value"] for letter in http_api.consume(cluster, "dlq.private")] == [b"0"]
