@@ -21,9 +21,20 @@ public struct AlignmentReport: Sendable {
     public var problem: String?
     /// The share groups that have the source's settings, so that their positions may follow.
     public var shareGroups: [String] = []
+    /// Whether the survey was discarded, because another controller may have stored a newer one.
+    public var isOutdated = false
+
+    public static let outdated = AlignmentReport(isOutdated: true)
 }
 
 extension Controller {
+    /// Whether a broker is the controller, and has not been fenced since the metadata described it as `broker`.
+    ///
+    /// A broker that joins the cluster again gets a new epoch, so it differs from `broker` even if it is the controller again.
+    public func isStillController(_ broker: BrokerImage) -> Bool {
+        image.controllerID == broker.id && image.brokers[broker.id] == broker
+    }
+
     /// Creates the mirrored topics that a mirror lacks, and gives its topics the partitions, settings and rules that the source has.
     ///
     /// - Parameter refusedGrowth: why topics must get no more partitions, by their names here.

@@ -46,6 +46,8 @@ final class MirrorReconciler {
     /// The state of one round.
     private final class Round {
         let began: MonotonicTime
+        /// This broker in the metadata when the round began.
+        let broker: BrokerImage?
         var survey: SourceSnapshot
         /// The source's committed offsets, by group.
         var offsets: [String: [TopicPartition: GroupOffset]] = [:]
@@ -57,8 +59,9 @@ final class MirrorReconciler {
         /// Whether a command waits for this round, which therefore must find every change.
         let isRequested: Bool
 
-        init(began: MonotonicTime, targetCluster: String, isRequested: Bool) {
+        init(began: MonotonicTime, broker: BrokerImage?, targetCluster: String, isRequested: Bool) {
             self.began = began
+            self.broker = broker
             self.isRequested = isRequested
             survey = SourceSnapshot(sourceCluster: "", targetCluster: targetCluster)
         }
@@ -164,7 +167,10 @@ final class MirrorReconciler {
 
     private func beginRound() {
         state = .inRound
-        let round = Round(began: loop.now, targetCluster: manager.view.clusterID, isRequested: isRoundRequested)
+        let view = manager.view
+        let round = Round(
+            began: loop.now, broker: view.image.brokers[view.nodeID], targetCluster: view.clusterID,
+            isRequested: isRoundRequested)
         isRoundRequested = false
         pauseIfAbandoned()
         switch client {
@@ -350,17 +356,27 @@ final class MirrorReconciler {
         }
     }
 
+    /// Stores what the survey has found, unless another broker may have been the controller since the round began. Otherwise:
+    ///
+    /// 1. This broker is cut off from etcd, so the decision waits. An operator raises a retention at the source.
+    /// 2. The next controller mirrors the new retention.
+    /// 3. This broker reaches etcd again, and stores the former retention. The replicas delete records by it at once.
     private func align(_ round: Round, refusedGrowth: [String: ControllerError]) {
         guard dryRun == nil else { return predictAlignment(round) }
         let auditor = manager.auditor(ofMirror: name, source: settings.source)
-        manager.controllerChannel.decide(auditor: auditor) { [name, survey = round.survey] controller, random in
-            controller.align(mirror: name, with: survey, refusedGrowth: refusedGrowth, using: &random)
+        manager.controllerChannel.decide(auditor: auditor) {
+            [name, survey = round.survey, broker = round.broker] controller, random in
+            guard let broker, controller.isStillController(broker) else {
+                return ControllerResult(reply: AlignmentReport.outdated)
+            }
+            return controller.align(mirror: name, with: survey, refusedGrowth: refusedGrowth, using: &random)
         } completion: { [self] report in
             guard !hasEnded else { return }
             guard let report else {
                 finish(round, problem: "the metadata of this cluster cannot be changed")
                 return
             }
+            guard !report.isOutdated else { return retry(round, problem: "the controller has changed") }
             round.status.remarks += report.remarks
             if let problem = report.problem { round.status.problem = problem }
             let aligned = Set(report.shareGroups)

@@ -1,5 +1,6 @@
 import MartletBrokerCore
 import MartletBytes
+import MartletCollections
 import MartletConfiguration
 import MartletController
 import MartletCoordination
@@ -79,7 +80,9 @@ final class OffsetCommitter {
     func commit(
         _ offsets: [Offset], of mirror: String, endsRound: Bool, completion: @escaping (ManageMirrorsResponse) -> Void
     ) {
-        let byGroup = Dictionary(grouping: offsets, by: \.group)
+        // A former controller may send offsets after a promotion, when workers here already own the positions.
+        let mirroredOffsets = offsets.filter { isMirrored(topic: $0.topic, by: mirror) }
+        let byGroup = Dictionary(grouping: mirroredOffsets, by: \.group)
         let groups = byGroup.keys.sorted()
         ledgers[mirror, default: OffsetLedgers()].receive(groups, endsRound: endsRound)
         let shareGroups = Set(offsets.filter(\.isOfShareGroup).map(\.group))
@@ -96,6 +99,14 @@ final class OffsetCommitter {
                 commit(own, for: group, of: mirror) { result in collector.put(result, at: index) }
             }
         }
+    }
+
+    /// Whether the topic belongs to this mirror, and has not been promoted.
+    private func isMirrored(topic name: String, by mirror: String) -> Bool {
+        guard let topic = view.image.topics[name], let mirrored = view.image.mirrors.topics[topic.id] else {
+            return false
+        }
+        return mirrored.mirror == mirror && !mirrored.isPromoted
     }
 
     private static func response(groups: [String], results: [GroupResult], shareGroups: Set<String>)
