@@ -46,6 +46,7 @@ public final class BlockCache {
         var state: State
         /// The bytes that count against the capacity.
         var cost = 0
+        /// Whether a reader has asked for the block. Otherwise it is only downloaded ahead of one.
         var isAwaited = false
         /// How many blocks are downloaded ahead when a reader reaches this one. It doubles from block to block.
         var window = 1
@@ -57,6 +58,8 @@ public final class BlockCache {
             self.state = state
             isPlaceholder = if case .listing = state { true } else { false }
         }
+
+        var isReady: Bool { if case .ready = state { true } else { false } }
     }
 
     private final class Partition {
@@ -127,6 +130,7 @@ public final class BlockCache {
             remove(slot, from: partition)
         }
         guard let slot = request(offset, of: partition, isAwaited: true) else { return .downloading }
+        slot.isAwaited = true
         switch slot.state {
         case .ready(let block):
             protect(slot, for: Self.protectionAfterRead)
@@ -135,7 +139,6 @@ public final class BlockCache {
         case .failed(let error) where error.isDamage:
             return .damaged
         case .listing, .listed, .downloading, .failed:
-            slot.isAwaited = true
             let since = partition.waitingSince ?? now
             partition.waitingSince = since
             return now - since < Self.patience ? .downloading : .unavailable
@@ -287,14 +290,23 @@ public final class BlockCache {
     private func makeRoom(for partition: Partition, isAwaited: Bool) -> Bool {
         let limit = isAwaited ? capacity : capacity / 4 * 3
         if size >= limit, now >= nextEviction { evict() }
+        if isAwaited { removeReadAhead(from: partition) }
         if size >= limit, partition.size == 0, now >= nextTaking { takeFromLargestPartition() }
         return size < limit
+    }
+
+    /// Frees a full cache of blocks that nobody has asked for. A block has at least one batch, however large that is. So a single
+    /// download ahead of a reader that has ended can use up the free quarter.
+    private func removeReadAhead(from partition: Partition) {
+        while size >= capacity, let slot = partition.slots.last(where: { $0.isReady && !$0.isAwaited }) {
+            remove(slot, from: partition)
+        }
     }
 
     /// Otherwise a reader that keeps asking for many blocks of one partition would starve the readers of all others.
     private func takeFromLargestPartition() {
         if let largest = partitions.values.max(by: { $0.size < $1.size }) {
-            let ready = largest.slots.filter { if case .ready = $0.state { true } else { false } }
+            let ready = largest.slots.filter(\.isReady)
             if ready.count > 1, let last = ready.last { return remove(last, from: largest) }
         }
         nextTaking = now + Self.retryDelay

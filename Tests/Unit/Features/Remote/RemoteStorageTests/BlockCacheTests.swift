@@ -41,6 +41,8 @@ private final class SlowSource: BlockSource {
     let environment = ManualEnvironment()
     var failure: RemoteError?
     var unknownFrom: Int64?
+    /// The bytes of the blocks that have another size, by their first offsets.
+    var blockSizes: [Int64: Int64] = [:]
     /// The first offsets of the blocks that were requested.
     private(set) var downloads: [Int64] = []
 
@@ -48,8 +50,11 @@ private final class SlowSource: BlockSource {
         of pointer: RemotePointer, from offset: Int64, completion: @escaping RemoteCompletion<[BlockLocation]>
     ) {
         let starts = stride(from: offset / 10 * 10, to: pointer.offsets.upperBound, by: 10).prefix(64)
-        let range = Samples.entry(0..<1, size: 1 << 20).location
-        respond(starts.map { BlockLocation(offsets: $0..<$0 + 10, range: range, maxTimestamp: 0) }, completion)
+        let blocks = starts.map { start in
+            let range = Samples.entry(0..<1, size: blockSizes[start, default: 1 << 20]).location
+            return BlockLocation(offsets: start..<start + 10, range: range, maxTimestamp: 0)
+        }
+        respond(blocks, completion)
     }
 
     func download(_ block: BlockLocation, of _: RemotePointer, completion: @escaping RemoteCompletion<RemoteBlock>) {
@@ -147,6 +152,17 @@ private final class SlowSource: BlockSource {
                 #expect(source.environment.nowMs - startMs < 2_000)
             }
         }
+    }
+
+    @Test func aLargeBlockAheadOfAReaderThatHasEndedMakesRoomForTheNextReader() {
+        capacity = 8 << 20
+        source.blockSizes[10] = Int64(capacity)
+        while read(0) != .ready { pass(10) }
+        pass(200)
+        #expect(cache.size > capacity)
+        #expect(read(5_000) == .downloading)
+        pass(200)
+        #expect(read(5_000) == .ready)
     }
 
     @Test func aSlowReaderDownloadsEachBlockOnce() {
