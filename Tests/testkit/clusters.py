@@ -4,6 +4,7 @@ import base64
 import contextlib
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -180,7 +181,8 @@ class Cluster:
     def await_fence(self, broker):
         """Waits until another broker says that this one is taken for dead."""
         witness = next(other for other in self.brokers if other is not broker)
-        while "fenced" not in run(witness, "cluster", "brokers").stdout:
+        fenced_row = re.compile(rf"^ *{broker.settings['node.id']} .*fenced", re.MULTILINE)
+        while not fenced_row.search(run(witness, "cluster", "brokers").stdout):
             pass
 
     def call(self, *arguments):

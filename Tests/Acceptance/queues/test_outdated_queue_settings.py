@@ -1,12 +1,12 @@
-"""A group's settings change while a broker of its cluster is paused."""
+"""A group's settings change while a broker of its cluster is paused or cut off from etcd."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from testkit import http_api, queues, transactions
-from testkit.clusters import Cluster
+from testkit import http_api, queues, raw, transactions
+from testkit.clusters import Cluster, Relay
 from testkit.gray_failures import paused
 from testkit.queues import NO_COPY, TAKES_LETTERS, acknowledge, numbers, take
 from testkit.waiting import wait_until
@@ -21,7 +21,9 @@ LOCK_SECONDS = 10
 
 @pytest.fixture
 def cluster(tmp_path, request):
-    with Cluster(tmp_path, SETTINGS) as cluster:
+    cluster = Cluster(tmp_path, SETTINGS)
+    with Relay(cluster.etcd, cluster.brokers[1]) as relay, cluster:
+        cluster.leaders_etcd_relay = relay
         request.node.brokers = cluster.brokers
         yield cluster
 
@@ -71,9 +73,33 @@ def test_a_waiting_dead_letter_copies_no_job_into_the_former_topic(cluster, queu
     size = states.stat().st_size
     with ThreadPoolExecutor() as pool, paused(follower):
         # The dead letter waits until the follower has the state with the rejected job.
-        pool.submit(acknowledge, leader, reject=jobs)
+        rejection = pool.submit(acknowledge, leader, reject=jobs)
         wait_until(lambda: states.stat().st_size > size)
         configure(leader, {TOPIC: "dlq.private", COPY: "true"})
+    rejection.result()
     queue.await_end()
     assert queue.letters() == []
     assert [letter["value"] for letter in http_api.consume(cluster, "dlq.private")] == [b"0"]
+
+
+def test_a_deposed_leader_copies_no_job_when_the_former_topic_takes_letters_again(cluster, queue):
+    coordinator, leader, follower = cluster.brokers
+    cluster.call("topic", "create", "dlq.new", "--config", f"{TAKES_LETTERS}=true")
+    cluster.call("cluster", "move", "dlq.jobs", "--to", "1,3")
+    queue.set("min.insync.replicas=2", topic="dlq.jobs")
+    assert follower.stop() == 0
+    acknowledge(leader, reject=take(leader, 1))
+    wait_until(lambda: "dead letters cannot be written" in leader.log_text())
+    cluster.leaders_etcd_relay.is_cut = True
+    cluster.await_fence(leader)
+    configure(coordinator, {TOPIC: "dlq.new", COPY: "false"})
+    follower.start()
+    raw.write(coordinator, "dlq.jobs", b"probe")
+    # A letter is attempted once in a second.
+    after_attempts = time.monotonic() + 3
+    wait_until(lambda: time.monotonic() > after_attempts)
+    cluster.leaders_etcd_relay.is_cut = False
+    cluster.heal()
+    queue.await_end()
+    assert [letter["value"] for letter in http_api.consume(cluster, "dlq.jobs")] == [b"probe"]
+    assert [letter["value"] for letter in http_api.consume(cluster, "dlq.new")] == [None]

@@ -107,7 +107,13 @@ private struct DeadLetterAttempt {
 
     private var environment: ShareEnvironment { partition.environment }
 
+    /// Each attempt checks the claim, even if the records are stored already. Otherwise:
+    ///
+    /// 1. The dead-letter topic refuses a letter. This leader is cut off from etcd, and deposed.
+    /// 2. An operator turns the copies off, which this broker does not learn.
+    /// 3. The topic takes letters again, and the next attempt copies the record.
     func start() {
+        partition.checkClaim()
         partition.waitUntilStored { error in
             guard error == .none else {
                 return completion(.failed("the group's state is not stored: \(error)"))
@@ -118,7 +124,7 @@ private struct DeadLetterAttempt {
 
     private func checkTopic() {
         if environment.shouldCreate(deadLetterTopic: topic) {
-            if let problem = checkClearanceAgain() { return completion(.failed(problem)) }
+            if let problem = checkSettingsAndClearance() { return completion(.failed(problem)) }
             environment.create(deadLetterTopic: topic, within: environment.deadLetterQuotas.mutationLimit(of: users))
         }
         if let problem = environment.problem(ofDeadLetterTopic: topic) {
@@ -188,7 +194,7 @@ private struct DeadLetterAttempt {
     /// While this attempt waited, a permission may have ended, or other partitions may have used up a quota.
     ///
     /// The group's settings may have changed too. Copies must not go to a topic for which they are no longer meant.
-    private func checkClearanceAgain() -> String? {
+    private func checkSettingsAndClearance() -> String? {
         guard partition.rules.deadLetterTopic == topic, partition.rules.copiesRecords == copiesRecords else {
             return "the group's settings for dead letters have changed"
         }
@@ -196,7 +202,7 @@ private struct DeadLetterAttempt {
     }
 
     private func send(_ batch: DeadLetters.Batch, to key: TopicIDPartition, lacksOriginals: Bool) {
-        if let problem = checkClearanceAgain() { return completion(.failed(problem)) }
+        if let problem = checkSettingsAndClearance() { return completion(.failed(problem)) }
         environment.deadLetterQuotas.charge(bytes: batch.bytes.count, to: users)
         let offsets = batch.offsets
         environment.router.send(.appendDeadLetters, group: partition.group, partition: key, payload: batch.bytes) {
