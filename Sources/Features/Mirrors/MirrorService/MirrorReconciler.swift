@@ -356,7 +356,7 @@ final class MirrorReconciler {
         }
     }
 
-    /// Stores what the survey has found, unless another broker may have been the controller since the round began. Otherwise:
+    /// Stores what the survey has found, unless this broker is no longer the controller, or was fenced during the round. Otherwise:
     ///
     /// 1. This broker is cut off from etcd, so the decision waits. An operator raises a retention at the source.
     /// 2. The next controller mirrors the new retention.

@@ -80,9 +80,7 @@ final class OffsetCommitter {
     func commit(
         _ offsets: [Offset], of mirror: String, endsRound: Bool, completion: @escaping (ManageMirrorsResponse) -> Void
     ) {
-        // A former controller may send offsets after a promotion, when workers here already own the positions.
-        let mirroredOffsets = offsets.filter { isMirrored(topic: $0.topic, by: mirror) }
-        let byGroup = Dictionary(grouping: mirroredOffsets, by: \.group)
+        let byGroup = Dictionary(grouping: offsets, by: \.group)
         let groups = byGroup.keys.sorted()
         ledgers[mirror, default: OffsetLedgers()].receive(groups, endsRound: endsRound)
         let shareGroups = Set(offsets.filter(\.isOfShareGroup).map(\.group))
@@ -101,12 +99,15 @@ final class OffsetCommitter {
         }
     }
 
-    /// Whether the topic belongs to this mirror, and has not been promoted.
-    private func isMirrored(topic name: String, by mirror: String) -> Bool {
-        guard let topic = view.image.topics[name], let mirrored = view.image.mirrors.topics[topic.id] else {
-            return false
-        }
-        return mirrored.mirror == mirror && !mirrored.isPromoted
+    /// The partition of an offset; nil unless it exists, belongs to this mirror, and has not been promoted.
+    ///
+    /// A former controller may send offsets after a promotion, when workers here already own the positions.
+    private func mirroredPartition(of offset: Offset, in mirror: String) -> TopicIDPartition? {
+        guard let topic = view.image.topics[offset.topic], topic.partitions.indices.contains(Int(offset.partition))
+        else { return nil }
+        guard let mirrored = view.image.mirrors.topics[topic.id], mirrored.mirror == mirror, !mirrored.isPromoted
+        else { return nil }
+        return TopicIDPartition(topicID: topic.id, partition: offset.partition)
     }
 
     private static func response(groups: [String], results: [GroupResult], shareGroups: Set<String>)
@@ -184,9 +185,7 @@ final class OffsetCommitter {
             let ledger = ledgers[mirror]?[group] ?? OffsetLedger()
             let minutes = view.liveSettings[.offsetsRetentionMinutes]
             let due = offsets.filter { offset in
-                guard let topic = view.image.topics[offset.topic],
-                    topic.partitions.indices.contains(Int(offset.partition))
-                else { return false }
+                guard mirroredPartition(of: offset, in: mirror) != nil else { return false }
                 // An unchanged offset is committed again after a quarter of its retention, so that it does not expire.
                 let renewalMs = Int64(minutes) * 60_000 / 4
                 let partition = offset.topicPartition
@@ -260,7 +259,7 @@ final class OffsetCommitter {
         administration.readStates { [self] outcome in
             let due: [ShareReset]
             switch outcome {
-            case .success(let states): due = dueResets(among: offsets, from: states, by: ledgers[mirror]?[group])
+            case .success(let states): due = dueResets(among: offsets, from: states, of: group, mirror: mirror)
             case .failure(let error): return completion(error.code)
             }
             let stored: ShareGroupAdministration.Completion = { [self] error in
@@ -275,13 +274,12 @@ final class OffsetCommitter {
         }
     }
 
-    private func dueResets(among offsets: [Offset], from states: ShareStates, by ledger: OffsetLedger?) -> [ShareReset]
+    private func dueResets(among offsets: [Offset], from states: ShareStates, of group: String, mirror: String)
+        -> [ShareReset]
     {
-        let ledger = ledger ?? OffsetLedger()
+        let ledger = ledgers[mirror]?[group] ?? OffsetLedger()
         return offsets.compactMap { offset in
-            guard let topic = view.image.topics[offset.topic], topic.partitions.indices.contains(Int(offset.partition))
-            else { return nil }
-            let key = TopicIDPartition(topicID: topic.id, partition: offset.partition)
+            guard let key = mirroredPartition(of: offset, in: mirror) else { return nil }
             let isDue = ledger.isStartDue(offset.offset, in: offset.topicPartition, present: states[key]?.startOffset)
             return isDue ? ShareReset(partition: key, offset: offset.offset) : nil
         }

@@ -208,12 +208,9 @@ struct ShareStateManager {
     private func write(
         _ value: SharePartitionValue, to partition: TopicIDPartition, effects: inout Effects<GroupMachine>
     ) throws(MemberRefusal) {
-        guard let stored = states[partition], stored.claim == value.claim else {
-            throw MemberRefusal(code: .fencedStateEpoch, message: "")
-        }
-        if let leaderEpoch = leaderEpoch(of: partition), stored.leaderEpoch < leaderEpoch.rawValue {
-            throw MemberRefusal(code: .fencedStateEpoch, message: "")
-        }
+        let currentEpoch = leaderEpoch(of: partition) ?? .unknown
+        guard let stored = states[partition], stored.claim == value.claim, stored.leaderEpoch >= currentEpoch.rawValue
+        else { throw MemberRefusal(code: .fencedStateEpoch, message: "") }
         // A write that was overtaken is part of the one that has overtaken it.
         if value.sequence > stored.sequence { set(partition, to: value, effects: &effects) }
     }
