@@ -6,7 +6,7 @@ import pytest
 
 from testkit.cli import call
 from testkit.clusters import Cluster, Relay, stopped_etcd
-from testkit.raw import write
+from testkit.raw import produce
 from testkit.replicated_topic import create
 from testkit.waiting import wait_until
 
@@ -41,7 +41,7 @@ def test_a_broker_that_is_cut_off_from_etcd_keeps_records_whose_limit_was_raised
         for value in (b"oldest", b"newer", b"newest"):
             # Each record begins a segment if its time is later than that of the one before.
             time.sleep(0.01)
-            write(first, "t", value)
+            assert produce(first, "t", value)["errorCode"] == 0
         expiry = time.time() + EXPIRY_SECONDS
         wait_until(lambda: has_oldest_record(third))
         relay.is_cut = True
@@ -60,7 +60,7 @@ def test_retention_goes_on_while_no_broker_has_etcd(tmp_path):
     with Cluster(tmp_path, SETTINGS) as cluster:
         create(cluster)
         cluster.call("config", "set", "--topic", "t", f"retention.ms={EXPIRY_SECONDS * 1000}")
-        write(cluster.brokers[0], "t", b"oldest")
+        assert produce(cluster.brokers[0], "t", b"oldest")["errorCode"] == 0
         wait_until(lambda: all(map(has_oldest_record, cluster.brokers)))
         with stopped_etcd(cluster):
             wait_until(lambda: not any(map(has_oldest_record, cluster.brokers)))

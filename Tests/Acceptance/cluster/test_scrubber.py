@@ -14,7 +14,7 @@ from testkit.cli import Terminal, call, findings, run
 from testkit.clusters import Cluster
 from testkit.http_api import Api
 from testkit.raw import Raw
-from testkit.record_batches import crc32c, split_batches
+from testkit.record_batches import HEADER_SIZE, crc32c, split_batches
 from testkit.replicated_topic import expect, write
 from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_until
@@ -55,7 +55,7 @@ def damage(broker, keeps_checksum_valid=False):
             end = 12 + struct.unpack_from(">i", content, 8)[0]
             struct.pack_into(">I", content, 17, crc32c(bytes(content[21:end])))
         file.seek(0)
-        file.write(content[:61])
+        file.write(content[:HEADER_SIZE])
 
 
 def verify(cluster, *arguments, status):
@@ -103,7 +103,8 @@ def test_the_repair_of_one_batch_does_not_hide_another(cluster):
 
 def destroy_two_headers(batches):
     first, second, third, *rest = batches
-    return [bytes(61) + first[61:], second, bytes(61) + third[61:], *rest]
+    zeros = bytes(HEADER_SIZE)
+    return [zeros + first[HEADER_SIZE:], second, zeros + third[HEADER_SIZE:], *rest]
 
 
 def insert_bytes(batches):

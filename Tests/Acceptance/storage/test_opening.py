@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from testkit.gray_failures import SickDisk
-from testkit.raw import Raw, write
+from testkit.raw import Raw, produce
 from testkit.transactions import call
 from testkit.waiting import wait_until
 
@@ -30,5 +30,5 @@ def test_a_retention_that_is_changed_while_the_log_is_opened_takes_effect(make_b
             connection.send("CreateTopics", 4, topics=[topic], timeoutMs=30_000)
             wait_until(change_retention)
         assert connection.receive()[1]["topics"][0]["errorCode"] == 0
-        write(broker, "t", b"value")
+        assert produce(broker, "t", b"value")["errorCode"] == 0
         wait_until(lambda: connection.fetch("t", partition=0, offset=0)[0] == OFFSET_OUT_OF_RANGE)

@@ -117,7 +117,7 @@ def test_start_without_recovery_points_does_not_truncate_a_small_log_with_a_gap_
 def test_new_records_survive_a_crash_after_a_start_with_a_log_that_has_lost_its_end(broker, has_checkpoint):
     def write(topic, count):
         for _ in range(count):
-            raw.write(broker, topic, b"v" * 500)
+            assert raw.produce(broker, topic, b"v" * 500)["errorCode"] == 0
 
     # While many logs take records, the broker syncs only its write-ahead log, and not their leader epochs.
     topics = [*(f"other-{number}" for number in range(12)), "kept"]
