@@ -34,8 +34,12 @@ final class LogReader {
     private var history: LogHistory
     /// The logs before the one that `newest` belongs to.
     private(set) var formerLogs = FormerLogs()
-    /// How often the reader has stopped. Responses to looks from before a stop are ignored.
-    private var stops = 0
+    /// How often the reader has stopped. Responses to reads from before a stop are ignored. Otherwise:
+    ///
+    /// 1. The records of an entry are on their way when etcd loses that entry.
+    /// 2. This broker stops following, recovers the log without the entry, and begins to fetch the recovered snapshot.
+    /// 3. The records arrive. The broker is now ahead of its own recovery, and refuses it.
+    private(set) var stops = 0
     /// The revision of the last look that ended with `resting`: a watch from the next revision on misses no entry.
     private(set) var revision: Int64 = 0
     /// When that look began. Every entry that etcd had then is delivered.
@@ -268,8 +272,8 @@ final class LogReader {
 
     private func fetchBody(of entry: StoredEntry, _ parts: StoredParts) {
         state = .fetching
-        client.read(parts, under: keys.body(of: entry.id, at: entry.firstOffset)) { [self] bytes in
-            guard state == .fetching else { return }
+        client.read(parts, under: keys.body(of: entry.id, at: entry.firstOffset)) { [self, stopsBefore = stops] bytes in
+            guard state == .fetching, stops == stopsBefore else { return }
             guard let bytes else {
                 // The entry was probably deleted after a snapshot. The next look finds that.
                 return doubt { $0.doubt("the records of change \(entry.firstOffset) are missing") }
@@ -288,7 +292,6 @@ final class LogReader {
 
     /// Delivers a snapshot if it has entries that were not delivered yet, and reads on behind it.
     func accept(_ snapshot: MetadataSnapshot, upTo last: AppliedEntry, after formerLogs: FormerLogs) {
-        guard state == .fetching else { return }
         if last.endOffset > newest.endOffset {
             if let problem = formerLogs.problem(with: history.remembered ?? newest) { return stop(problem) }
             self.formerLogs = formerLogs
@@ -302,7 +305,6 @@ final class LogReader {
 
     /// There is no snapshot with later entries than `newest`.
     func foundNoSnapshot() {
-        guard state == .fetching else { return }
         // That is normal at the start, before the first look.
         if revision == 0, !history.isDoubted {
             _ = history.doubt("there is no snapshot")

@@ -40,6 +40,13 @@ import Testing
         #expect(refusals > 0)
     }
 
+    /// In the last life, the records of a lost entry reach a broker after it has recovered the log.
+    @Test func aResponseFromBeforeARecoveryIsIgnored() throws {
+        var run = try EtcdRecoveryRun(seed: 276_736_160)
+        let failure = try run.runAllLives()
+        #expect(failure?.description == nil)
+    }
+
     /// A watch is silent at the end of the first life, and only an entry shows that.
     @Test func aSilentWatchIsOpenedAgain() throws {
         var run = try EtcdLogModelRun(seed: 958_412_551)
