@@ -181,6 +181,8 @@ def test_copies_are_exact_while_brokers_die_and_hang(kind, tmp_path):
             "heartbeat.interval.ms": 500,
             "max.poll.interval.ms": 15000,
             "transaction.timeout.ms": 180_000,
+            # No record may expire while Kafka starts, which was seen to take 150 s on a busy machine.
+            "delivery.timeout.ms": 900_000,
         }
         with Program(*EXERCISER, properties(cluster, settings), "pipeline", "n", stdin=subprocess.PIPE) as pipeline:
 

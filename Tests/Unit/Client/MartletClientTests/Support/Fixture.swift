@@ -21,7 +21,11 @@ struct Fixture {
         let external = TestSettings.text("CLIENT_BOOTSTRAP")
         let broker = external == nil ? try TestBroker(settings: brokerSettings) : nil
         defer { broker?.stop() }
-        try await run(.init(bootstrapServers: external ?? broker?.bootstrap ?? ""), partitions: partitions, body)
+        try await run(.init(bootstrapServers: external ?? broker?.bootstrap ?? ""), partitions: partitions) { test in
+            // `createTopic` waits only some seconds for the brokers, and Kafka can need longer on a busy machine.
+            try await eventually { try await test.client.admin.topics().contains(test.name) }
+            try await body(test)
+        }
     }
 
     static func run(
