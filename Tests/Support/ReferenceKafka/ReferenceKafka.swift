@@ -30,6 +30,7 @@ public final class ReferenceKafka: Sendable {
         let folder = NSTemporaryDirectory() + "reference-kafka-\(getpid())"
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         (brokerPort, controllerPort) = (try ReservedPort(), try ReservedPort())
+        // Tests write records with old timestamps. By default, Kafka deletes those 30 s after its start.
         let settings = """
             process.roles=broker,controller
             node.id=1
@@ -39,6 +40,7 @@ public final class ReferenceKafka: Sendable {
             controller.quorum.bootstrap.servers=\(controllerPort.address)
             listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
             log.dirs=\(folder)/data
+            log.retention.ms=-1
             offsets.topic.replication.factor=1
             transaction.state.log.replication.factor=1
             transaction.state.log.min.isr=1
