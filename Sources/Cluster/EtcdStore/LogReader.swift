@@ -34,12 +34,8 @@ final class LogReader {
     private var history: LogHistory
     /// The logs before the one that `newest` belongs to.
     private(set) var formerLogs = FormerLogs()
-    /// How often the reader has stopped. Responses to reads from before a stop are ignored. Otherwise:
-    ///
-    /// 1. The records of an entry are on their way when etcd loses that entry.
-    /// 2. This broker stops following, recovers the log without the entry, and begins to fetch the recovered snapshot.
-    /// 3. The records arrive. The broker is now ahead of its own recovery, and refuses it.
-    private(set) var stops = 0
+    /// How often the reader has stopped.
+    private var stops = 0
     /// The revision of the last look that ended with `resting`: a watch from the next revision on misses no entry.
     private(set) var revision: Int64 = 0
     /// When that look began. Every entry that etcd had then is delivered.
@@ -72,6 +68,19 @@ final class LogReader {
     }
 
     private var isActive: Bool { [.resting, .looking, .fetching].contains(state) }
+
+    /// Enters the state in which a read is made, and returns a check of whether its response is still awaited.
+    ///
+    /// A response from before a stop is not, even if the reader is in the same state again. Otherwise:
+    ///
+    /// 1. The records of an entry are on their way when etcd loses that entry.
+    /// 2. This broker stops following, recovers the log without the entry, and begins to fetch the recovered snapshot.
+    /// 3. The records arrive. The broker is now ahead of its own recovery, and refuses it.
+    private func beginRead(in readingState: State) -> () -> Bool {
+        state = readingState
+        let stopsBefore = stops
+        return { [self] in state == readingState && stops == stopsBefore }
+    }
 
     func start(caughtUp: @escaping () -> Void) {
         precondition(state == .idle, "the log is followed once")
@@ -108,12 +117,12 @@ final class LogReader {
         guard isActive else { return }
         served += waiting
         waiting = []
-        state = .looking
+        let isAwaited = beginRead(in: .looking)
         lookedAt = client.timers.now
         let predecessor = newest
         let operations = LogView.operations(behind: predecessor.endOffset, limit: pageSize, keys)
-        client.run(EtcdTransaction(operations)) { [self, stopsBefore = stops] result in
-            guard state == .looking, stops == stopsBefore else { return }
+        client.run(EtcdTransaction(operations)) { [self] result in
+            guard isAwaited() else { return }
             switch result {
             case .success(let response): handle(response, behind: predecessor)
             case .failure where pageSize > 1:
@@ -271,9 +280,9 @@ final class LogReader {
     }
 
     private func fetchBody(of entry: StoredEntry, _ parts: StoredParts) {
-        state = .fetching
-        client.read(parts, under: keys.body(of: entry.id, at: entry.firstOffset)) { [self, stopsBefore = stops] bytes in
-            guard state == .fetching, stops == stopsBefore else { return }
+        let isAwaited = beginRead(in: .fetching)
+        client.read(parts, under: keys.body(of: entry.id, at: entry.firstOffset)) { [self] bytes in
+            guard isAwaited() else { return }
             guard let bytes else {
                 // The entry was probably deleted after a snapshot. The next look finds that.
                 return doubt { $0.doubt("the records of change \(entry.firstOffset) are missing") }
@@ -286,8 +295,8 @@ final class LogReader {
     }
 
     private func fetchSnapshot() {
-        state = .fetching
-        SnapshotReading(self).start()
+        let isAwaited = beginRead(in: .fetching)
+        SnapshotReading(self, isAwaited: isAwaited).start()
     }
 
     /// Delivers a snapshot if it has entries that were not delivered yet, and reads on behind it.

@@ -6,19 +6,17 @@ final class SnapshotReading {
     private static let pause: Int64 = 1_000
 
     private let reader: LogReader
-    private let stopsBefore: Int
+    /// False once the reader has stopped or closed, even if it fetches something else by now.
+    private let isAwaited: () -> Bool
     private var formerLogs = FormerLogs()
 
-    init(_ reader: LogReader) {
+    init(_ reader: LogReader, isAwaited: @escaping () -> Bool) {
         self.reader = reader
-        stopsBefore = reader.stops
+        self.isAwaited = isAwaited
     }
 
-    /// False once the reader has stopped or closed, even if it fetches something else by now.
-    private var isAwaited: Bool { reader.state == .fetching && reader.stops == stopsBefore }
-
     func start() {
-        guard isAwaited else { return }
+        guard isAwaited() else { return }
         let names = EtcdTransaction.Operation.read(reader.keys.snapshots, namesOnly: true)
         run([names]) { [self] reads in
             let ends = reads[0].compactMap { reader.keys.snapshotEnd($0.key) }.filter { $0 > reader.newest.endOffset }
@@ -45,7 +43,7 @@ final class SnapshotReading {
     private func read(_ snapshot: StoredSnapshot, olderOnes: ArraySlice<Int64>) {
         let prefix = reader.keys.snapshotParts(endingAt: snapshot.newest.endOffset, writer: snapshot.writer)
         reader.client.read(snapshot.parts, under: prefix) { [self] bytes in
-            guard isAwaited else { return }
+            guard isAwaited() else { return }
             guard let bytes else { return olderOnes.isEmpty ? restart() : read(olderOnes) }
             do throws(StoredValueError) {
                 let records = try RecordList.decode(bytes)
@@ -65,7 +63,7 @@ final class SnapshotReading {
     /// - Parameter completion: gets the values that each of the reads has found.
     private func run(_ reads: [EtcdTransaction.Operation], completion: @escaping ([[EtcdValue]]) -> Void) {
         reader.client.run(EtcdTransaction(reads)) { [self] result in
-            guard isAwaited else { return }
+            guard isAwaited() else { return }
             guard case .success(let response) = result, response.reads.count == reads.count else { return restart() }
             completion(response.reads)
         }
