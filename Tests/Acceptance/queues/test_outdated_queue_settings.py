@@ -20,12 +20,22 @@ LOCK_SECONDS = 10
 
 
 @pytest.fixture
-def cluster(tmp_path, request):
-    cluster = Cluster(tmp_path, SETTINGS)
-    with Relay(cluster.etcd, cluster.brokers[1]) as relay, cluster:
-        cluster.leaders_etcd_relay = relay
-        request.node.brokers = cluster.brokers
-        yield cluster
+def unstarted_cluster(tmp_path):
+    return Cluster(tmp_path, SETTINGS)
+
+
+@pytest.fixture
+def etcd_relay(unstarted_cluster):
+    """The way of broker 2 to etcd. The broker has to know it before its start."""
+    with Relay(unstarted_cluster.etcd, unstarted_cluster.brokers[1]) as relay:
+        yield relay
+
+
+@pytest.fixture
+def cluster(unstarted_cluster, etcd_relay, request):
+    with unstarted_cluster:
+        request.node.brokers = unstarted_cluster.brokers
+        yield unstarted_cluster
 
 
 @pytest.fixture
@@ -82,7 +92,7 @@ def test_a_waiting_dead_letter_copies_no_job_into_the_former_topic(cluster, queu
     assert [letter["value"] for letter in http_api.consume(cluster, "dlq.private")] == [b"0"]
 
 
-def test_a_deposed_leader_copies_no_job_when_the_former_topic_takes_letters_again(cluster, queue):
+def test_a_deposed_leader_copies_no_job_when_the_former_topic_takes_letters_again(cluster, queue, etcd_relay):
     coordinator, leader, follower = cluster.brokers
     cluster.call("topic", "create", "dlq.new", "--config", f"{TAKES_LETTERS}=true")
     cluster.call("cluster", "move", "dlq.jobs", "--to", "1,3")
@@ -90,15 +100,15 @@ def test_a_deposed_leader_copies_no_job_when_the_former_topic_takes_letters_agai
     assert follower.stop() == 0
     acknowledge(leader, reject=take(leader, 1))
     wait_until(lambda: "dead letters cannot be written" in leader.log_text())
-    cluster.leaders_etcd_relay.is_cut = True
+    etcd_relay.is_cut = True
     cluster.await_fence(leader)
     configure(coordinator, {TOPIC: "dlq.new", COPY: "false"})
     follower.start()
     raw.write(coordinator, "dlq.jobs", b"probe")
-    # A letter is attempted once in a second.
+    # A letter is attempted once in a second. An attempt that rightly writes nothing leaves no event to wait for.
     after_attempts = time.monotonic() + 3
     wait_until(lambda: time.monotonic() > after_attempts)
-    cluster.leaders_etcd_relay.is_cut = False
+    etcd_relay.is_cut = False
     cluster.heal()
     queue.await_end()
     assert [letter["value"] for letter in http_api.consume(cluster, "dlq.jobs")] == [b"probe"]

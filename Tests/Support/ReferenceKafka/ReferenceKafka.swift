@@ -30,7 +30,7 @@ public final class ReferenceKafka: Sendable {
         let folder = NSTemporaryDirectory() + "reference-kafka-\(getpid())"
         try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
         (brokerPort, controllerPort) = (try ReservedPort(), try ReservedPort())
-        // Tests write records with old timestamps. By default, Kafka deletes those 30 s after its start.
+        // Tests write records with old timestamps. Without `log.retention.ms`, Kafka deletes them 30 s after its start.
         let settings = """
             process.roles=broker,controller
             node.id=1
