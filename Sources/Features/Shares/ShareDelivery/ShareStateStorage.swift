@@ -258,6 +258,7 @@ public struct ShareStateStorage<Waiter> {
     ///
     /// A read would not do: it could come from a deposed coordinator. `SharePartition` calls this before it hands out
     /// acquired records that another leader could have delivered, and when a fetch finds the claim in doubt.
+    /// Each attempt to write dead letters calls it too.
     public mutating func checkClaim() -> [Effect] {
         guard state == .claimed else { return [] }
         let effects = requestWrite()

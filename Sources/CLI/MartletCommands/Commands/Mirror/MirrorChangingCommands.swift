@@ -158,8 +158,9 @@ struct MirrorRecopyCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "recopy", abstract: "Delete mirrored topics, so that the mirror makes them anew",
             discussion: """
-                For a mirrored topic that has halted because the source has other records now. What only it had is lost. A topic that \
-                the mirror no longer selects, or that the source no longer has, is only deleted.
+                Use it for a mirrored topic that has halted because the source has other records now, or that lacks records of the \
+                source. Records that only the mirrored topic had are lost. A topic that the mirror no longer selects, or that the \
+                source no longer has, is only deleted.
                 """,
             examples: [Example("mirror a topic anew", "martlet mirror recopy kafka.example orders")],
             seeAlso: ["martlet mirror status"])
