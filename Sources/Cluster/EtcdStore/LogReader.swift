@@ -69,7 +69,7 @@ final class LogReader {
 
     private var isActive: Bool { [.resting, .looking, .fetching].contains(state) }
 
-    /// Enters the state in which a read is made, and returns a check of whether its response is still awaited.
+    /// Enters the state in which a read is made, and returns a check of whether its response or timer is still awaited.
     ///
     /// A response from before a stop is not, even if the reader is in the same state again. Otherwise:
     ///
@@ -184,13 +184,13 @@ final class LogReader {
     /// Etcd seems to lack entries. Looks again later, or stops if that is proven.
     private func doubt(_ judge: (inout LogHistory) -> EtcdLogProblem?) {
         if let problem = judge(&history) { return stop(problem) }
-        state = .looking
         lookLater()
     }
 
     private func lookLater() {
+        let isAwaited = beginRead(in: .looking)
         client.timers.schedule(afterMilliseconds: LogReader.lookInterval) { [self] in
-            if state == .looking { look() }
+            if isAwaited() { look() }
         }
     }
 

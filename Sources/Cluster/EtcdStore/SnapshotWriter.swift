@@ -28,6 +28,8 @@ final class SnapshotWriter {
     private var uncovered: Uncovered?
     /// Called with the outcome of the snapshot that is being written.
     private var completion: ((_ problem: String?) -> Void)?
+    /// The number of the present or the last write.
+    private var number = 0
     /// A little different for each broker, so that one of them writes before the others want to.
     private let threshold: Int
 
@@ -61,6 +63,7 @@ final class SnapshotWriter {
             return completion("the snapshot is not one of the newest entry")
         }
         self.completion = completion
+        number += 1
         let names = EtcdTransaction.Operation.read(reader.keys.snapshots, namesOnly: true)
         run(EtcdTransaction([names])) { [self] response in
             let ends = (response.reads.first ?? []).compactMap { reader.keys.snapshotEnd($0.key) }
@@ -88,7 +91,9 @@ final class SnapshotWriter {
         let parts = StoredParts(of: bytes, partSize: client.partSize)
         let snapshot = StoredSnapshot(newest: newest, writer: client.makeID(), parts: parts)
         let prefix = reader.keys.snapshotParts(endingAt: newest.endOffset, writer: snapshot.writer)
+        let isAwaited = makeResponseCheck()
         client.store(bytes, as: snapshot.parts, under: prefix) { [self] error in
+            guard isAwaited() else { return }
             if let error { return end("\(error)") }
             complete(snapshot, erases: erases, attemptsLeft: SnapshotWriter.attempts) { [self] in
                 uncovered = nil
@@ -139,13 +144,24 @@ final class SnapshotWriter {
 
     /// Sends a transaction. If etcd does not carry it out, the writing ends.
     private func run(_ transaction: EtcdTransaction, completion: @escaping (EtcdResponse) -> Void) {
+        let isAwaited = makeResponseCheck()
         client.run(transaction, attempts: SnapshotWriter.attempts) { [self] result in
-            guard isBusy else { return }
+            guard isAwaited() else { return }
             switch result {
             case .success(let response): completion(response)
             case .failure(let error): end("\(error)")
             }
         }
+    }
+
+    /// Returns a check of whether the present write still awaits a response. Without it:
+    ///
+    /// 1. A request of a write is on its way when the log stops, which ends that write.
+    /// 2. The log is recovered, and a write begins that has to erase a dropped secret.
+    /// 3. The response arrives. The former write goes on, and ends the new one with a success before it has erased anything.
+    private func makeResponseCheck() -> () -> Bool {
+        let numberBefore = number
+        return { [self] in isBusy && number == numberBefore }
     }
 
     /// Ends the writing, if there is any.

@@ -6,7 +6,7 @@ import MartletMetadata
 import MartletTestSupport
 import Testing
 
-/// A broker is asked to recover the log while a response of the lost etcd, with one more entry, is on its way to it.
+/// A broker is asked to recover the log while a response of the lost etcd is on its way to it.
 @Suite struct LateResponseTests {
     /// Carries out requests at once, and leaves it to the test when their responses arrive, and when timers fire.
     private final class HoldingClient: EtcdClient, EtcdTimers {
@@ -43,26 +43,52 @@ import Testing
         func schedule(afterMilliseconds wait: Int64, _ action: @escaping () -> Void) { timers.append(action) }
     }
 
-    /// - Parameter earlier: how many responses to the recovery arrive before the late one.
-    @Test(arguments: 0...4) func aBrokerIsNeverAheadOfItsOwnRecovery(earlier: Int) throws {
+    private let etcd: any EtcdClient
+    /// The log of another broker, which gets its responses at once.
+    private let other: EtcdMetadataLog
+    private let client: HoldingClient
+    private let follower = MetadataFollower()
+    private let log: EtcdMetadataLog
+
+    /// Both brokers follow a log with one entry.
+    init() {
         let direct = SimulatedEtcd().makeImmediateClient()
         let settings = EtcdMetadataLog.Settings(prefix: "/martlet/a/")
-        let other = EtcdMetadataLog(direct, timers: direct, random: SeededGenerator(seed: 1), settings: settings)
+        etcd = direct
+        other = EtcdMetadataLog(direct, timers: direct, random: SeededGenerator(seed: 1), settings: settings)
+        client = HoldingClient(direct)
+        log = EtcdMetadataLog(client, timers: client, random: SeededGenerator(seed: 2), settings: settings)
         other.follow({ _ in }, caughtUp: {})
-        func append() {
-            let record = MetadataRecord.featureLevel(FeatureLevelRecord(name: "f", level: 1))
-            other.propose([record], behind: other.newestEntry.id, now: 0) { _ in }
-        }
         append()
-        let (client, follower) = (HoldingClient(direct), MetadataFollower())
-        let log = EtcdMetadataLog(client, timers: client, random: SeededGenerator(seed: 2), settings: settings)
         log.follow(follower.receive) {}
         client.respondToAll()
+    }
+
+    private func append() {
+        let record = MetadataRecord.featureLevel(FeatureLevelRecord(name: "f", level: 1))
+        other.propose([record], behind: other.newestEntry.id, now: 0) { _ in }
+    }
+
+    private func loseEtcd() {
+        etcd.run(EtcdTransaction([.delete(.under("/martlet/"))])) { _ in }
+    }
+
+    private func runTimersAndRequests() {
+        for _ in 0..<3 {
+            client.respondToAll()
+            client.fireTimers()
+        }
+    }
+
+    /// The late response has one more entry.
+    ///
+    /// - Parameter earlier: how many responses to the recovery arrive before the late one.
+    @Test(arguments: 0...4) func aBrokerIsNeverAheadOfItsOwnRecovery(earlier: Int) throws {
         append()
         client.fireTimers()
         try #require(client.responses.count == 1)
         let late = client.responses.removeFirst()
-        direct.run(EtcdTransaction([.delete(.under("/martlet/"))])) { _ in }
+        loseEtcd()
 
         var outcomes: [RecoveryProblem?] = []
         log.recover(from: follower.image, clusterID: "c", isDryRun: false) { outcomes.append($0) }
@@ -70,11 +96,28 @@ import Testing
         late()
         client.respondToAll()
         if earlier == 0 { log.recover(from: follower.image, clusterID: "c", isDryRun: false) { outcomes.append($0) } }
-        for _ in 0..<3 {
-            client.respondToAll()
-            client.fireTimers()
-        }
+        runTimersAndRequests()
         #expect(outcomes == (earlier == 0 ? [.outdated, nil] : [nil]))
         #expect(log.problem == nil && follower.image.position.controllerEpoch == 2)
+    }
+
+    @Test func aSnapshotFromBeforeTheRecoveryDoesNotGoOn() throws {
+        log.writeSnapshot(of: follower.image, now: 0) { problem in #expect(problem != nil) }
+        try #require(client.responses.count == 1)
+        let late = client.responses.removeFirst()
+        loseEtcd()
+        log.recover(from: follower.image, clusterID: "c", isDryRun: false) { problem in #expect(problem == nil) }
+        runTimersAndRequests()
+        client.respondToAll()
+
+        var outcomes: [String?] = []
+        let endOffset = log.newestEntry.position.offset + 1
+        log.eraseHistory(before: endOffset, keeping: follower.image, now: 0) { outcomes.append($0) }
+        try #require(client.responses.count == 1)
+        late()
+        #expect(client.responses.count == 1)
+        #expect(outcomes.isEmpty)
+        client.respondToAll()
+        #expect(outcomes == [nil])
     }
 }
