@@ -808,10 +808,18 @@ def test_a_stream_takes_up_new_partitions_and_schemas(alone):
 @nightly
 def test_a_slow_client_misses_nothing_and_learns_why_its_stream_ends(api, name):
     path = filled(api, name, 3_000, 2, size=10_000)
-    with api.follow(name, offset=0) as slow, api.follow(name, offset=0) as stuck, api.follow(name, offset=0) as quick:
-        assert places(quick.take(3_000)) == places(slow.take(3_000)) == list(itertools.product(range(2), range(1_500)))
-        api.delete(path)
-        assert quick.ending() == slow.ending() == stuck.ending() == 410
+    with api.follow(name, offset=0) as slow, api.follow(name, offset=0) as quick:
+        # The broker closes a connection that takes nothing for 30 s. So a client pauses only while another
+        # reads 10 MB, which is more than a new socket holds.
+        for count in (1_000, 2_000):
+            quick.take(count)
+            slow.take(count)
+        quick.take(3_000)
+        with api.follow(name, offset=0) as stuck:
+            slow.take(3_000)
+            api.delete(path)
+            assert quick.ending() == slow.ending() == stuck.ending() == 410
+    assert places(quick.records) == places(slow.records) == list(itertools.product(range(2), range(1_500)))
 
 
 @nightly
