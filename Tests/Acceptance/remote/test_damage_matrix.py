@@ -57,6 +57,8 @@ TOPIC_SETTINGS = {
 BROKER_SETTINGS = backups.QUICK_CLEANING | {
     "martlet.wal.max.bytes": 4 << 20,
     "log.cleaner.dedupe.buffer.size": 1 << 20,
+    # Twelve brokers run at once. One that waited for a processor would be demoted, and fail `cluster verify`.
+    "martlet.demotion.enable": "false",
 }
 # With a buffer, the newest records would not be in the segments that a trial damages and reads.
 NO_WRITE_BUFFER = {"martlet.wal.buffer.bytes": 0}
