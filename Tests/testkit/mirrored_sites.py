@@ -70,12 +70,22 @@ class Site:
         except subprocess.TimeoutExpired:
             return False
 
+    def replicate_topics(self):
+        """Gives each broker a replica of the site's own topics.
+
+        A follower copies one segment with each fetch. On a busy machine that was 15 in a second, while there can be
+        thousands. With `segment.ms=100`, the writers would add up to ten more in that second.
+        """
+        cli.call(self, "config", "set", "segment.ms=500", "--topic", self.events)
+        nodes = ",".join(self.nodes)
+        martlet("cluster", "move", self.state, self.events, "--to", nodes, broker=self, status=0, timeout=900)
+
     def grow_or_shrink(self):
         if len(self.brokers) == 1:
             cli.call(self, "cluster", "grow", "--store", self.etcd.store)
             self.add_broker(in_cluster=True)
             self.add_broker(in_cluster=True)
-            cli.call(self, "cluster", "move", self.state, self.events, "--to", ",".join(self.nodes))
+            self.replicate_topics()
             return
         cli.call(self, "cluster", "shrink", "--to", "1")
         while len(self.brokers) > 1:
