@@ -12,6 +12,7 @@ import itertools
 import json
 import os
 import random
+import re
 import shutil
 import time
 from dataclasses import dataclass, field
@@ -27,7 +28,7 @@ from testkit.object_stores import ACCESS_KEY, BUCKET, SECRET
 from testkit.raw import Raw
 from testkit.selection import SEED
 from testkit.stored_files import CLEAN_SHUTDOWN, DAMAGES, DIRECTORY_FILES, PARTITION_FILES, WRITE_AHEAD_LOG
-from testkit.waiting import wait_until
+from testkit.waiting import wait_for_value, wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly, pytest.mark.timeout(1800)]
 
@@ -57,8 +58,6 @@ TOPIC_SETTINGS = {
 BROKER_SETTINGS = backups.QUICK_CLEANING | {
     "martlet.wal.max.bytes": 4 << 20,
     "log.cleaner.dedupe.buffer.size": 1 << 20,
-    # Twelve brokers run at once. One that waited for a processor would be demoted, and fail `cluster verify`.
-    "martlet.demotion.enable": "false",
 }
 # With a buffer, the newest records would not be in the segments that a trial damages and reads.
 NO_WRITE_BUFFER = {"martlet.wal.buffer.bytes": 0}
@@ -326,8 +325,7 @@ class Trial:
         self.transactional.abort_transaction(PATIENCE_SECONDS)
         # One partition that has lost records would end the earlier producer for all cells.
         self.write(backups.producer(self.cluster, **QUICK_RETRIES), self.cells)
-        self.expect_none(self.out_of_sync, "a replica does not get in sync")
-        verification = martlet("cluster", "verify", broker=self.cluster, timeout=3 * PATIENCE_SECONDS)
+        verification = self.verify()
         self.check_disks()
         self.expect_none(self.behind_high_watermark, "the repaired replica does not learn the high watermark")
         for broker in self.others:
@@ -335,6 +333,22 @@ class Trial:
         self.consume("from the repaired replica alone")
         if not any(cell.problems for cell in self.cells):
             assert verification.returncode == 0, verification.stdout + verification.stderr
+
+    def verify(self):
+        """Runs `cluster verify` once all replicas are in sync.
+
+        Twelve brokers run at once, so one may be demoted because it has waited for a processor. It then closes the
+        command's connection, and the command is repeated.
+        """
+
+        def attempt():
+            self.expect_none(self.out_of_sync, "a replica does not get in sync")
+            return martlet("cluster", "verify", broker=self.cluster, timeout=3 * PATIENCE_SECONDS)
+
+        def has_reached_all_brokers(verification):
+            return not re.search(r"broker \d+ could not be checked", verification.stdout)
+
+        return wait_for_value(attempt, has_reached_all_brokers, 3 * PATIENCE_SECONDS)
 
     def consume(self, when):
         """Reads all partitions to their ends. Errors may delay that."""
