@@ -10,6 +10,8 @@ import time
 
 from testkit import brokers, cli, clusters, history, mirrors, raw, registries, transactions
 from testkit.cli import martlet
+from testkit.paths import BINARY
+from testkit.programs import Program
 from testkit.reserved_ports import reserve_port
 from testkit.waiting import wait_until
 
@@ -73,12 +75,24 @@ class Site:
     def replicate_topics(self):
         """Gives each broker a replica of the site's own topics.
 
-        A follower copies one segment with each fetch. On a busy machine that was 15 in a second, while there can be
-        thousands. With `segment.ms=100`, the writers would add up to ten more in that second.
+        A follower copies one segment with each fetch. On a busy machine that was 15 in a second, and there can be
+        thousands. So the move may take any time, as long as the slowest replica makes progress.
         """
-        cli.call(self, "config", "set", "segment.ms=500", "--topic", self.events)
-        nodes = ",".join(self.nodes)
-        martlet("cluster", "move", self.state, self.events, "--to", nodes, broker=self, status=0, timeout=900)
+        command = [BINARY, "cluster", "move", self.state, self.events, "--to", ",".join(self.nodes)]
+        with Program(*command, "--bootstrap", self.address) as move:
+            while not move.ended:
+                earlier = min(self.newest_segments())
+                wait_until(
+                    lambda: move.ended or min(self.newest_segments()) > earlier,
+                    what=lambda: f"the newest segments of {self.events} stay at {self.newest_segments()}",
+                    interval=1,
+                )
+            assert move.process.wait() == 0, move.lines
+
+    def newest_segments(self):
+        """For each broker, the base offset of its newest segment of `events`; -1 if it has none."""
+        folders = [broker.data / f"{self.events}-0" for broker in self.brokers]
+        return [max((int(file.stem) for file in folder.glob("*.log")), default=-1) for folder in folders]
 
     def grow_or_shrink(self):
         if len(self.brokers) == 1:
