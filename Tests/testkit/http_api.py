@@ -12,6 +12,7 @@ from confluent_kafka import KafkaError, Producer, TopicPartition
 
 from testkit import registries, sasl, transactions
 from testkit.paths import ROOT
+from testkit.tcp_sockets import FIN_WAIT_1, ZERO_WINDOW_TIMER, peers_of
 from testkit.waiting import wait_until
 
 DESCRIPTION = json.loads((ROOT / "Sources/Features/Console/CConsoleFiles/openapi.json").read_text())
@@ -201,6 +202,14 @@ class Stream:
     def take(self, count):
         """All records so far, once there are at least this many."""
         return self.until(lambda: len(self.records) >= count)
+
+    def is_blocking_broker(self):
+        """Whether this client's socket is full, so that the broker's socket waits for room."""
+        return any(socket.timer == ZERO_WINDOW_TIMER for socket in peers_of(self.response.fileno()))
+
+    def is_closed_by_broker(self):
+        """Whether the broker has closed its socket, which still has data for this client."""
+        return any(socket.state == FIN_WAIT_1 for socket in peers_of(self.response.fileno()))
 
     def ending(self):
         """The status of the problem with which the stream ends."""

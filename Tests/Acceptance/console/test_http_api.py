@@ -809,17 +809,30 @@ def test_a_stream_takes_up_new_partitions_and_schemas(alone):
 def test_a_slow_client_misses_nothing_and_learns_why_its_stream_ends(api, name):
     path = filled(api, name, 3_000, 2, size=10_000)
     with api.follow(name, offset=0) as slow, api.follow(name, offset=0) as quick:
-        # The broker closes a connection that takes nothing for 30 s. So a client pauses only while another
-        # reads 10 MB, which is more than a new socket holds.
+        # The broker closes a connection that takes nothing for 30 s. So a client pauses only until its socket is
+        # full and another has read 10 MB.
+        wait_until(slow.is_blocking_broker)
         for count in (1_000, 2_000):
             quick.take(count)
             slow.take(count)
         quick.take(3_000)
         with api.follow(name, offset=0) as stuck:
+            wait_until(stuck.is_blocking_broker)
             slow.take(3_000)
             api.delete(path)
             assert quick.ending() == slow.ending() == stuck.ending() == 410
+            assert len(stuck.records) < 3_000
     assert places(quick.records) == places(slow.records) == list(itertools.product(range(2), range(1_500)))
+
+
+@nightly
+def test_a_client_that_reads_nothing_loses_its_connection(api, name):
+    filled(api, name, 3_000, size=10_000)
+    with api.follow(name, offset=0) as stuck:
+        wait_until(stuck.is_blocking_broker)
+        wait_until(stuck.is_closed_by_broker, seconds=120, interval=1)
+        with pytest.raises(EOFError):
+            stuck.take(3_000)
 
 
 @nightly
