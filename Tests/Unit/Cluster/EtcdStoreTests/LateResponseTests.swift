@@ -102,13 +102,17 @@ import Testing
     }
 
     @Test func aSnapshotFromBeforeTheRecoveryDoesNotGoOn() throws {
-        log.writeSnapshot(of: follower.image, now: 0) { problem in #expect(problem != nil) }
+        var snapshotProblem: String?
+        log.writeSnapshot(of: follower.image, now: 0) { snapshotProblem = $0 }
         try #require(client.responses.count == 1)
         let late = client.responses.removeFirst()
         loseEtcd()
-        log.recover(from: follower.image, clusterID: "c", isDryRun: false) { problem in #expect(problem == nil) }
+        var recoveries: [RecoveryProblem?] = []
+        log.recover(from: follower.image, clusterID: "c", isDryRun: false) { recoveries.append($0) }
         runTimersAndRequests()
         client.respondToAll()
+        #expect(snapshotProblem != nil)
+        #expect(recoveries == [nil])
 
         var outcomes: [String?] = []
         let endOffset = log.newestEntry.position.offset + 1
