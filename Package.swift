@@ -62,7 +62,9 @@ let supportTargets: [Target] = [
     tests("Support/Files", ["Bytes", "SimulatedDisk"]),
     library("Support/Networking", ["Bytes", "Clocks"], development: .speed),
     library("Support/POSIXEventLoop", ["Bytes", "MartletCollections", "Networking"], release: .speedInOtherPackages),
-    library("Support/Runtime", ["Bytes", "CMartletLinux", "MartletCollections", "Networking"], development: .speed),
+    library(
+        "Support/Runtime", ["Bytes", "CMartletLinux", "MartletCollections", "Networking"], development: .speed,
+        settings: variant == "thread" ? [.define("THREAD_SANITIZER")] : []),
     tests("Support/Runtime", ["Bytes", "CAllocations", "CThreadSanitizer"]),
     library("Support/TLS", ["Bytes", "COpenSSL", "Networking", "PlainText"], links: openSSL, development: .speed),
     tests("Support/TLS", ["CertificatePrincipals", "Runtime"]),
@@ -177,7 +179,7 @@ let clusterTargets: [Target] = [
         "Cluster/EtcdStore",
         ["BugInjection", "Bytes", "CMartletSystem", "Clocks", "Files", "MartletCollections", "Metadata", "SASL"],
         release: .size),
-    tests("Cluster/EtcdStore", ["Bytes", "EtcdModels", "Files", "Metadata", "ModelSupport", "SASL"]),
+    tests("Cluster/EtcdStore", ["Bytes", "EtcdModels", "Files", "Metadata", "ModelSupport", "Runtime", "SASL"]),
     library("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Runtime", "TextFormats"], release: .unoptimized),
     tests("Cluster/EtcdGateway", ["EtcdStore", "HTTPClient", "Metadata", "RealEtcd", "Runtime", "TextFormats"]),
     library(

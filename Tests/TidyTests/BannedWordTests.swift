@@ -7,9 +7,6 @@ struct BannedWordTests {
             for use in file.uses(of: Exceptions.outsideWorld) {
                 Issue.record("\(file):\(use.line) a core may not use \(use.word)")
             }
-            for line in file.lines(with: ["UUID", ".", "random", "(", ")"]) {
-                Issue.record("\(file):\(line) a core is given its randomness")
-            }
             for call in ["random", "shuffled", "shuffle", "randomElement"] where file.module != "Bytes" {
                 for line in file.lines(with: [".", call, "(", ")"]) {
                     Issue.record("\(file):\(line) a core is given its randomness")
@@ -29,15 +26,11 @@ struct BannedWordTests {
         }
     }
 
-    /// A simulation repeats what they do.
-    @Test func brokersHaveTheRandomnessOfTheirProcess() {
-        for file in Repository.sources
-        where (Repository.brokerModules + ["Partitions", "DiskScheduler", "EmbeddedStore"]).contains(file.module) {
+    /// A simulation cannot repeat the system's generator, and the thread sanitizer may crash on it.
+    @Test func onlyTheGeneratorOfTheProcessUsesThatOfTheSystem() {
+        for file in Repository.swiftFiles where !file.path.hasSuffix("/ProcessRandomNumberGenerator.swift") {
             for use in file.uses(of: ["SystemRandomNumberGenerator"]) {
                 Issue.record("\(file):\(use.line) \(use.word): use ProcessRandomNumberGenerator")
-            }
-            for line in file.lines(with: ["UUID", ".", "random", "(", ")"]) {
-                Issue.record("\(file):\(line) use ProcessRandomNumberGenerator")
             }
         }
     }

@@ -24,10 +24,6 @@ struct Repository {
             uniqueKeysWithValues: layers.flatMap(folders).map { (URL(filePath: $0).lastPathComponent, $0) })
     }()
 
-    /// The targets that run in a broker, above its storage.
-    static let brokerModules =
-        ["Broker", "BrokerCore", "ControlPlane"] + modules.keys.filter { $0.hasSuffix("Service") }
-
     private static func folders(in path: String) -> [String] {
         let names = try? FileManager.default.contentsOfDirectory(atPath: root.appending(path: path).path)
         return (names ?? []).filter { !$0.contains(".") }.map { "\(path)/\($0)" }

@@ -45,11 +45,6 @@ public struct UUID: Hashable, Sendable {
             if !id.description.utf8.contains(UInt8(ascii: "-")) { return id }
         }
     }
-
-    public static func random() -> UUID {
-        var generator = SystemRandomNumberGenerator()
-        return random(using: &generator)
-    }
 }
 
 extension UUID: Comparable {

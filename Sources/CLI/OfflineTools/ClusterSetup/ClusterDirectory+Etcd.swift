@@ -24,7 +24,7 @@ extension ClusterDirectory {
                     + "and 'journalctl -u martlet-etcd' there says why etcd does not run")
         }
         if inventory.clusterID == nil, isKnownToBeNew || !inventory.wasEtcdReset {
-            var random = SystemRandomNumberGenerator()
+            var random = ProcessRandomNumberGenerator()
             try etcd.foundCluster(id: UUID.random(using: &random).description)
         }
         guard let clusterID = try etcd.clusterID() else {

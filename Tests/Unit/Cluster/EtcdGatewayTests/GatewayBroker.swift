@@ -22,7 +22,7 @@ final class GatewayBroker {
         settings.user = user
         log = EtcdMetadataLog(
             EtcdGateway(client, settings: settings), timers: EventLoopTimers(eventLoop),
-            random: SystemRandomNumberGenerator(),
+            random: ProcessRandomNumberGenerator(),
             settings: .init(prefix: address.prefix))
         log.follow(follower.receive, caughtUp: caughtUp)
     }

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletEtcdModels
 import MartletMetadata
+import MartletRuntime
 import MartletSASL
 import Testing
 
@@ -15,6 +16,7 @@ private let rule = AclBinding(.allow, .user("ann"), .read, ResourcePattern(.topi
 private struct History {
     private var image = ClusterImage.empty
     private var entries: [AppliedEntry] = []
+    private var random = ProcessRandomNumberGenerator()
 
     /// Brokers 1 to 3 have the topic `orders`, which broker 1 leads in epoch 1.
     init() throws {
@@ -31,13 +33,14 @@ private struct History {
         try delta.replay(
             MetadataBatch(firstOffset: image.position.offset + 1, controllerEpoch: 1, time: 0, records: records))
         image = delta.image
-        entries.append(AppliedEntry(id: ProposalID(.random()), position: image.position))
+        entries.append(AppliedEntry(id: ProposalID(.random(using: &random)), position: image.position))
     }
 
     mutating func register(_ id: NodeID) throws {
         let record = BrokerRegistrationRecord(
-            brokerId: id, brokerEpoch: BrokerEpoch(image.position.offset + 1), incarnationId: .random(), endpoints: [],
-            rack: nil, features: [], logDirectories: [UUID(high: 7, low: UInt64(id.rawValue))], isFenced: false)
+            brokerId: id, brokerEpoch: BrokerEpoch(image.position.offset + 1), incarnationId: .random(using: &random),
+            endpoints: [], rack: nil, features: [], logDirectories: [UUID(high: 7, low: UInt64(id.rawValue))],
+            isFenced: false)
         try append([.brokerRegistration(record)])
     }
 

@@ -5,6 +5,7 @@ import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
 import MartletQuotas
+import MartletRuntime
 import MartletTestSupport
 import Testing
 
@@ -14,7 +15,7 @@ import Testing
 @Suite struct FetchSessionCacheTests {
     private func open(_ cache: inout FetchSessionCache, now: MonotonicTime, isPrivileged: Bool = false) -> FetchContext?
     {
-        var generator = SystemRandomNumberGenerator()
+        var generator = ProcessRandomNumberGenerator()
         return cache.open(usesTopicIDs: false, isPrivileged: isPrivileged, now: now, using: &generator)
     }
 
@@ -51,7 +52,7 @@ import Testing
 
     @Test func aUserLeavesSessionsToOthersAndReplacesItsIdleOnes() {
         var cache = FetchSessionCache(capacity: 8, shard: 0, shardCount: 1)
-        var generator = SystemRandomNumberGenerator()
+        var generator = ProcessRandomNumberGenerator()
         func opens(_ name: String, now: MonotonicTime) -> Bool {
             let user = StateOwner(.user(name))
             return cache.open(usesTopicIDs: false, isPrivileged: false, user: user, now: now, using: &generator) != nil
@@ -105,7 +106,7 @@ import Testing
 
     /// Partitions that do not exist need memory, too, and a client may name many of them.
     @Test func sessionsAreNoLargerThanTheCache() throws {
-        var generator = SystemRandomNumberGenerator()
+        var generator = ProcessRandomNumberGenerator()
         var cache = FetchSessionCache(capacity: 1_000, shard: 0, shardCount: 1)
         let wanted = targets(1_000, name: String(repeating: "n", count: 10_000))
         var opened: [FetchContext] = []
@@ -129,7 +130,7 @@ import Testing
     }
 
     @Test(arguments: [0, 50_000]) func theCacheGrowsWithTheCluster(partitionCount: Int) {
-        var generator = SystemRandomNumberGenerator()
+        var generator = ProcessRandomNumberGenerator()
         var cache = FetchSessionCache(capacity: 1_000, shard: 0, shardCount: 1)
         cache.clusterPartitionCount = partitionCount
         let session = cache.open(

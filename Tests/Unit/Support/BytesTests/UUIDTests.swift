@@ -14,8 +14,9 @@ import Testing
     }
 
     @Test func randomIdsComeBackFromTheirText() {
+        var generator = SeededGenerator(seed: 1)
         for _ in 0..<1_000 {
-            let id = UUID.random()
+            let id = UUID.random(using: &generator)
             #expect(UUID(id.description) == id)
             #expect(!id.description.contains("-"))
         }

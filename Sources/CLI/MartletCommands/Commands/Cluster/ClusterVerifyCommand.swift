@@ -1,6 +1,7 @@
 import MartletArgumentParsing
 import MartletBytes
 import MartletCommandSession
+import MartletRuntime
 import MartletServerAdmin
 
 struct ClusterVerifyCommand: ParsableCommand {
@@ -31,9 +32,10 @@ struct ClusterVerifyCommand: ParsableCommand {
     func run() throws {
         try ClusterSession.run(connection) { session in
             let progress = ProgressLine(session: session, verb: "read")
+            var random = ProcessRandomNumberGenerator()
             let verification = ClusterVerification(
                 client: session.client, topics: topics, bytesPerSecond: rate?.bytesPerSecond, readsBucket: readBucket,
-                id: .random(),
+                id: UUID.random(using: &random),
                 onProgress: { progress.show($0.progressText) })
             session.call(verification.start) { report in
                 progress.clear()

@@ -41,7 +41,7 @@ struct RemoteCheckCommand: ParsableCommand {
             let timer: ObjectStoreProbe.Timer = { milliseconds, action in
                 eventLoop.schedule(after: .milliseconds(milliseconds), action)
             }
-            ObjectStoreProbe.run(on: store, random: SystemRandomNumberGenerator(), timer: timer) { outcome in
+            ObjectStoreProbe.run(on: store, random: ProcessRandomNumberGenerator(), timer: timer) { outcome in
                 finish(.success(ProbeReport(url: url, bucket: store as? S3Store, outcome: outcome)))
             }
         }
