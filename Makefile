@@ -113,7 +113,7 @@ build-tests: toolchain build-packages commit
 	$(BUILD_DEVELOPMENT) --build-tests
 	@$(LINK_RESOLVED) .build/development/release .build/bin
 
-build-address build-thread: build-%: toolchain build-packages
+build-address build-thread: build-%: toolchain build-packages commit
 	MARTLET_BUILD=$* $(SWIFT_BUILD) $(SANITIZED) --sanitize=$* --scratch-path .build/$*
 
 build-simulators: toolchain build-packages
