@@ -6,7 +6,10 @@ public import MartletQuotas
 public import MartletRuntime
 
 /// The immutable dependencies shared by the partitions of all shards.
-public struct PartitionEnvironment: Sendable {
+///
+/// It is a class because Swift 6.3 copies a whole struct of this kind in order to read one of its properties. That would
+/// retain and release all its references for each read of a fetch.
+public final class PartitionEnvironment: Sendable {
     public let nodeID: NodeID
     /// A new id for each start of the broker. The registration of the broker has it while this process is registered.
     public let incarnationID: UUID
