@@ -17,13 +17,11 @@ enum PartitionFilter: String, CaseIterable {
         }
     }
 
-    var needsMinimum: Bool { self == .underMinimum || self == .atMinimum }
-
-    /// - Parameter minimumInSync: the partition's `min.insync.replicas`.
+    /// - Parameter minimumInSync: the topic's `min.insync.replicas`.
     func selects(_ partition: ClusterMetadata.Partition, reassignment: OngoingReassignment?, minimumInSync: Int) -> Bool
     {
         let inSync = partition.inSyncReplicas.count
-        let minimum = max(minimumInSync, partition.ownMinimumInSync)
+        let minimum = partition.minimumInSync(ofTopic: minimumInSync)
         switch self {
         case .underReplicated:
             // Kafka's tool compares counts, so a new replica that is in sync hides an old one that is not.

@@ -4,8 +4,6 @@ import MartletCommandSession
 import MartletKafkaClientCore
 import MartletKafkaMessages
 import MartletKafkaToolSyntax
-import MartletMetadata
-import MartletServerAdmin
 
 /// `kafka-topics --describe`.
 struct TopicsDescription {
@@ -37,20 +35,13 @@ struct TopicsDescription {
     }
 
     func start(in topics: Topics) {
-        guard filters.contains(where: \.needsMinimum) else { return describe(in: topics, at: .zero) }
-        let found = topics.orFail { (level: FormatLevel) in describe(in: topics, at: level) }
-        topics.session.admin.cluster.formatLevel(completion: found)
-    }
-
-    /// - Parameter level: says what a `min.insync.replicas` means that nobody has set.
-    private func describe(in topics: Topics, at level: FormatLevel) {
         let session = topics.session
         let finish = topics.orFail { (_: Void) in session.finish() }
         topics.find(selection) { found in
             let listed = topics.orFail { (reassignments: Reassignments) in
                 session.client.changeEach(found.chunks(ofCount: Self.topicsPerRequest), completion: finish) {
                     chunk, next in
-                    describe(chunk, reassignments: reassignments, at: level, in: session, completion: next)
+                    describe(chunk, reassignments: reassignments, in: session, completion: next)
                 }
             }
             session.admin.reassignments.list { listed(Self.emptyIfNotServed($0)) }
@@ -58,7 +49,7 @@ struct TopicsDescription {
     }
 
     private func describe(
-        _ topics: [Topic], reassignments: Reassignments, at level: FormatLevel, in session: ClusterSession,
+        _ topics: [Topic], reassignments: Reassignments, in session: ClusterSession,
         completion: @escaping AdminCompletion<Void>
     ) {
         let described = orFail(completion) { (details: Details) in
@@ -67,9 +58,7 @@ struct TopicsDescription {
                     for (topic, result) in zip(topics, results) {
                         let settings = try result.get()
                         session.write(
-                            try text(
-                                of: topic, settings: settings, at: level, reassignments: reassignments, details: details
-                            ))
+                            try text(of: topic, settings: settings, reassignments: reassignments, details: details))
                     }
                 } catch {
                     return completion(.failure(error))
@@ -91,21 +80,20 @@ struct TopicsDescription {
     }
 
     private func text(
-        of topic: Topic, settings: [DescribedSetting], at level: FormatLevel, reassignments: Reassignments,
-        details: Details
+        of topic: Topic, settings: [DescribedSetting], reassignments: Reassignments, details: Details
     ) throws(ClientError) -> String {
         let overrides = settings.filter { $0.source != .builtIn }
         let heading = Self.heading(of: topic, overrides: overrides, reassignments: reassignments)
         if showsOnlyOverrides { return overrides.isEmpty ? "" : heading }
-        guard let minimum = InSyncMinimum(among: settings, at: level) else {
+        let described = settings.first { $0.name == "min.insync.replicas" }?.value
+        guard let minimum = described.flatMap({ Int($0) }) else {
             throw ClientError.leftOut("min.insync.replicas of \(topic.name)")
         }
         var text = filters.isEmpty ? heading : ""
         for partition in topic.partitions {
             let key = TopicPartition(topic: topic.name, partition: partition.index)
-            let required = minimum.value(replicaCount: partition.replicationFactor(during: reassignments[key]))
             let isSelected = filters.contains {
-                $0.selects(partition, reassignment: reassignments[key], minimumInSync: required)
+                $0.selects(partition, reassignment: reassignments[key], minimumInSync: minimum)
             }
             guard filters.isEmpty || isSelected else { continue }
             text += Self.line(of: partition, in: topic, reassignment: reassignments[key], details: details[key])

@@ -53,7 +53,7 @@ extension TopicAdmin {
     }
 
     /// Reads min.insync.replicas of topics. Those whose settings cannot be read are left out.
-    func minimumInSyncReplicas(of topics: [String], completion: @escaping ([String: Int]) -> Void) {
+    package func minimumInSyncReplicas(of topics: [String], completion: @escaping ([String: Int]) -> Void) {
         guard !topics.isEmpty else { return completion([:]) }
         client.admin.settings.describe(of: topics.map(SettingsOwner.topic), names: ["min.insync.replicas"]) { results in
             var minimums: [String: Int] = [:]

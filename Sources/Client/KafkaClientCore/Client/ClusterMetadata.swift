@@ -22,10 +22,13 @@ public struct ClusterMetadata: Sendable {
         /// The start and the end of each range of offsets that a restore has left empty.
         package var skippedBounds: [Int64] = []
         /// Its `min.insync.replicas`, if that is above the topic's because nobody has set one; otherwise 0.
-        package var ownMinimumInSync = 0
+        var ownMinimumInSync = 0
 
         /// The leader epoch; nil if no other replica could have led.
         package var epochAmongReplicas: Int32? { replicas.count > 1 ? leaderEpoch : nil }
+
+        /// Its `min.insync.replicas`, given the value that brokers describe for its topic.
+        package func minimumInSync(ofTopic minimum: Int) -> Int { max(minimum, ownMinimumInSync) }
     }
 
     public struct Topic: Sendable, Equatable {

@@ -94,7 +94,7 @@ package final class ClusterExamination {
 
     private func queryMinimums(_ cluster: ClusterMetadata, moving: [TopicPartition: OngoingReassignment]) {
         let replicated = cluster.topics.values.filter { $0.partitions.contains { $0.replicas.count > 1 } }
-        client.admin.topics.inSyncMinimums(of: replicated.map(\.name).sorted()) { minimums in
+        client.admin.topics.minimumInSyncReplicas(of: replicated.map(\.name).sorted()) { minimums in
             self.facts.partitions = ClusterFacts.Partitions(
                 cluster, minimums: minimums, moving: moving, demoted: Set(self.facts.demoted.map(\.id)))
             self.client.admin.topics.awaitedBrokers(of: cluster.offlineTopics) { awaited in

@@ -152,7 +152,7 @@ extension ClusterFacts.Partitions {
     ///   - moving: the moves under way. A replica that one of them adds is not expected to be in sync.
     ///   - demoted: the brokers whose replicas are not expected to be in sync either.
     init(
-        _ cluster: ClusterMetadata, minimums: [String: InSyncMinimum], moving: [TopicPartition: OngoingReassignment],
+        _ cluster: ClusterMetadata, minimums: [String: Int], moving: [TopicPartition: OngoingReassignment],
         demoted: Set<Int32>
     ) {
         for topic in cluster.topics.values.sorted(by: { $0.name < $1.name }) {
@@ -166,8 +166,8 @@ extension ClusterFacts.Partitions {
                 if partition.replicas.contains(where: { cluster.brokers[$0] == nil }) { lacksBrokers = true }
                 if partition.leader == nil {
                     withoutLeader.append(name)
-                } else if let minimum = minimums[topic.name]?.value(replicaCount: replicaCount),
-                    partition.inSyncReplicas.count < min(max(minimum, partition.ownMinimumInSync), replicaCount)
+                } else if let minimum = minimums[topic.name],
+                    partition.inSyncReplicas.count < min(partition.minimumInSync(ofTopic: minimum), replicaCount)
                 {
                     belowMinimum.append(name)
                 } else if outOfSync.contains(where: { !adding.contains($0) && !demoted.contains($0) }) {
@@ -176,7 +176,7 @@ extension ClusterFacts.Partitions {
             }
             guard let replicas = topic.partitions.lazy.map({ $0.replicas.count }).min() else { continue }
             if replicas == 1, cluster.brokers.count > 1 { single.append(topic.name) }
-            if !topic.isInternal, replicas > 1, case .fixed(let minimum) = minimums[topic.name], minimum >= replicas {
+            if !topic.isInternal, replicas > 1, let minimum = minimums[topic.name], minimum >= replicas {
                 strict.append(topic.name)
             }
         }
