@@ -38,17 +38,6 @@ struct ClusterMoveCommand: ParsableCommand {
     }
 }
 
-/// The options of commands that move partitions.
-struct PlanOptions: ParsableArguments {
-    @Flag(help: "Only show what would move, and how many bytes would be replicated.")
-    var dryRun = false
-    @Option(
-        valueName: "RATE",
-        help: "Bytes per second that each broker replicates at most, such as 500K or 50M, until all have moved.")
-    var throttle: ByteRateArgument?
-    @OptionGroup var output: OutputOptions
-}
-
 /// Different brokers, separated by commas: `1,2,3`.
 struct BrokersArgument: ExpressibleByArgument, Equatable {
     let ids: [Int32]

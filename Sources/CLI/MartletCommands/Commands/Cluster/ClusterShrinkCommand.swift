@@ -28,7 +28,7 @@ struct ClusterShrinkCommand: ParsableCommand {
     func run() throws {
         try ClusterSession.run(connection) { session in
             session.call(session.admin.cluster.formatLevel) { level in
-                shrink(in: session, at: level, confirms: level.hasReplicationChoices && !plan.dryRun)
+                shrink(in: session, at: level, confirms: plan.confirmsReplicas(at: level))
             }
         }
     }
@@ -38,11 +38,10 @@ struct ClusterShrinkCommand: ParsableCommand {
         session.call(session.admin.cluster.layout) { layout in
             let step = ShrinkStep(layout, keeping: to)
             guard confirms, step.leavesOthersRunning else { return take(step, in: session, at: level) }
-            let confirmed = session.orFail { (wasRequested: Bool) in
-                guard wasRequested else { return take(step, in: session, at: level) }
-                shrink(in: session, at: level, confirms: false)
+            let staying = ReassignmentPlan(layout, keepingOnly: to)
+            session.confirm(staying, planAgain: { shrink(in: session, at: level, confirms: false) }) {
+                take(step, in: session, at: level)
             }
-            session.admin.reassignments.confirm(ReassignmentPlan(layout, keepingOnly: to), completion: confirmed)
         }
     }
 

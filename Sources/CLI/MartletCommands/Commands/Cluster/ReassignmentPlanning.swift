@@ -29,8 +29,7 @@ struct ReassignmentPlanning {
     func run(_ connection: ClusterOptions) throws {
         try ClusterSession.run(connection) { session in
             session.call(session.admin.cluster.formatLevel) { level in
-                let confirms = level.hasReplicationChoices && !options.dryRun
-                plan(in: session, at: level, confirms: confirms)
+                plan(in: session, at: level, confirms: options.confirmsReplicas(at: level))
             }
         }
     }
@@ -46,11 +45,9 @@ struct ReassignmentPlanning {
                 return session.refuse("\(error)", nil)
             }
             guard confirms else { return carryOut(plan, in: session, at: level) }
-            let confirmed = session.orFail { (wasRequested: Bool) in
-                guard wasRequested else { return carryOut(plan, in: session, at: level) }
-                self.plan(in: session, at: level, confirms: false)
+            session.confirm(plan, planAgain: { self.plan(in: session, at: level, confirms: false) }) {
+                carryOut(plan, in: session, at: level)
             }
-            session.admin.reassignments.confirm(plan, completion: confirmed)
         }
     }
 
@@ -86,5 +83,17 @@ struct ReassignmentPlanning {
             }
             completion()
         }
+    }
+}
+
+extension ClusterSession {
+    /// Confirms the replicas of the partitions that a plan leaves where they are.
+    ///
+    /// - Parameters:
+    ///   - planAgain: is called if that may have changed the layout.
+    ///   - proceed: is called otherwise.
+    func confirm(_ plan: ReassignmentPlan, planAgain: @escaping () -> Void, proceed: @escaping () -> Void) {
+        let confirmed = orFail { (wasRequested: Bool) in wasRequested ? planAgain() : proceed() }
+        admin.reassignments.confirm(plan, completion: confirmed)
     }
 }
