@@ -5,10 +5,10 @@ import MartletNetworking
 
 /// Waits at one broker for anything to happen in partitions that were read to their ends.
 ///
-/// It has an incremental fetch session (KIP-227), so neither a request nor its response names a partition without news.
-/// It delivers no records. A partition with news leaves the watch, and its owner fetches it.
+/// It has an incremental fetch session (KIP-227), so neither a request nor its response names an unchanged partition.
+/// It delivers no records. A partition with an event leaves the watch, and its owner fetches it.
 package final class PartitionWatch {
-    package enum News {
+    package enum Event {
         /// The log has another start or end, or the metadata names another leader.
         case moved
         /// The broker has refused the partition, or has not responded.
@@ -30,11 +30,11 @@ package final class PartitionWatch {
     }
 
     /// A request after a change visits all partitions, so changes are collected for this long.
-    private static let pauseAfterNews = Interval.milliseconds(50)
+    private static let pauseAfterChange = Interval.milliseconds(50)
 
     private let client: Client
     private let node: Int32
-    private let onNews: (TopicPartition, News, Confirmation?) -> Void
+    private let onEvent: (TopicPartition, Event, Confirmation?) -> Void
     private var members: [TopicPartition: Member] = [:]
     /// The partitions of the last request; nil if the members have changed since.
     private var requested: [WantedRecords]?
@@ -44,11 +44,11 @@ package final class PartitionWatch {
     private var isBusy = false
     private var newestConfirmation: Confirmation?
 
-    /// - Parameter onNews: is called for a partition that has left the watch, with its last confirmation.
-    package init(client: Client, node: Int32, onNews: @escaping (TopicPartition, News, Confirmation?) -> Void) {
+    /// - Parameter onEvent: is called for a partition that has left the watch, with its last confirmation.
+    package init(client: Client, node: Int32, onEvent: @escaping (TopicPartition, Event, Confirmation?) -> Void) {
         self.client = client
         self.node = node
-        self.onNews = onNews
+        self.onEvent = onEvent
         client.observeMetadata(for: self) { [weak self] in self?.endOutdatedPartitions() }
     }
 
@@ -113,7 +113,7 @@ package final class PartitionWatch {
             newestConfirmation = Confirmation(sentAt: sentAt, receivedAt: client.loop.now, requestNumber: requestCount)
         }
         let pause = min(response.pause, client.configuration.requestTimeout)
-        scheduleRequest(after: max(pause, response.partitions.isEmpty ? .zero : Self.pauseAfterNews))
+        scheduleRequest(after: max(pause, response.partitions.isEmpty ? .zero : Self.pauseAfterChange))
     }
 
     private func check(_ partition: TopicPartition, against header: FetchResponsePartition) {
@@ -142,10 +142,10 @@ package final class PartitionWatch {
         }
     }
 
-    private func end(_ partition: TopicPartition, with news: News) {
+    private func end(_ partition: TopicPartition, with event: Event) {
         guard members[partition] != nil else { return }
         let last = confirmation(of: partition)
         remove(partition)
-        onNews(partition, news, last)
+        onEvent(partition, event, last)
     }
 }

@@ -60,10 +60,10 @@ final class RestingPartitions {
     }
 
     private func makeWatch(at broker: Int32) -> PartitionWatch {
-        PartitionWatch(client: client, node: broker) { [weak self] source, news, confirmation in
+        PartitionWatch(client: client, node: broker) { [weak self] source, event, confirmation in
             guard let self, let partition = bySource[source] else { return }
             if let confirmation { partition.take(confirmation) }
-            if news == .failed { partition.mirroring.distrust() }
+            if event == .failed { partition.mirroring.distrust() }
             wake(partition)
         }
     }
