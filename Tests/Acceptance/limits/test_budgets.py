@@ -6,7 +6,7 @@ import json
 import re
 
 import pytest
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, ElectionType, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
 
 from testkit import cli, clients, group_protocol, groups, http_api, queues, transactions, wire
@@ -554,10 +554,26 @@ def test_a_change_of_leaders_changes_nobodys_room(tmp_path):
         def has_its_part_of_the_producers(broker):
             return used(broker, "producers") == PARTITIONS * (512 // 3)
 
+        def groups_by_broker():
+            return [used(broker, "groups") for broker in cluster.brokers]
+
+        def groups_after_an_election():
+            admin.elect_leaders(ElectionType.PREFERRED).result()
+            return groups_by_broker()
+
+        admin = AdminClient(plain(cluster))
         wait_until(lambda: all(map(has_its_part_of_the_producers, cluster.brokers)))
+        before = groups_by_broker()
+        assert all(before)
+        for node, broker in enumerate(cluster.brokers, 1):
+            cluster.call("cluster", "demote", str(node))
+            wait_until(lambda broker=broker: used(broker, "groups") == 0)
+            wait_until(lambda: all(map(has_its_part_of_the_producers, cluster.brokers)))
+            cluster.call("cluster", "demote", str(node), "--undo")
+            wait_for_value(groups_after_an_election, lambda found: found == before)
+
         cluster.call("cluster", "demote", "1")
         wait_until(lambda: used(cluster.brokers[0], "groups") == 0)
-        wait_until(lambda: all(map(has_its_part_of_the_producers, cluster.brokers)))
         assert [commit(plain(cluster), f"new-{number}") for number in range(3)] == [0] * 3
 
 
