@@ -162,7 +162,7 @@ $(call release_of,%):
 PYTEST_FLAGS ?=
 PARTS ?=
 SWIFT_TESTS := martletPackageTests.xctest --testing-library swift-testing
-TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTLET_TEST_PYTHON='$(CURDIR)/$(PYTHON)' \
+TEST_ENVIRONMENT = SWIFT_DETERMINISTIC_HASHING=1 PYTHONDONTWRITEBYTECODE=1 MARTLET_TEST_PYTHON='$(CURDIR)/$(PYTHON)' LINTERS_PATH="$(LINTERS_PATH)" \
 	$(foreach name,KAFKA_HOME KAFKA_MESSAGES SERVERS_HOME SEAWEEDFS KUBERNETES_HOME EARLIER_MARTLET PREVIOUS_MARTLET JSON_SCHEMA_TEST_SUITE,$(name)='$($(name))')
 PYTEST = $(TEST_ENVIRONMENT) $(PYTHON) -m pytest -rs
 RUN_TIER = @$(TEST_ENVIRONMENT) exec $(PYTHON) Tests/Runner/run.py
@@ -255,10 +255,11 @@ format: $(RUFF) ## Format the Swift and Python sources
 	$(RUFF) check -q --fix-only
 	$(RUFF) format -q
 
-lint: $(RUFF) ## Check the format of the Swift and Python sources, and lint the latter
+lint: linters ## Check the format of the Swift and Python sources, lint the scripts, and type-check new Python
 	Tools/lint-swift $(SOURCES)
 	$(RUFF) check -q
 	$(RUFF) format -q --check
+	PATH="$(LINTERS_PATH)" python3 Tools/Lint/new_files.py
 
 generate: toolchain build-packages ## Write the Swift files of the protocol's messages from Tools/MessageGenerator
 	swift run MessageGenerator

@@ -56,6 +56,11 @@ VENV := .venv/installed
 RUFF_VERSION := 0.17.8
 RUFF_HOME := .build/ruff-$(RUFF_VERSION)
 RUFF := $(RUFF_HOME)/bin/ruff
+MYPY_VERSION := 2.5.0
+MYPY_HOME := .build/mypy-$(MYPY_VERSION)
+BIOME_VERSION := 2.4.10
+BIOME_HOME := .build/biome-$(BIOME_VERSION)
+LINTERS_PATH = $(abspath $(MYPY_HOME)/bin):$(abspath $(BIOME_HOME)/bin):$$PATH
 PIP_INSTALL := pip install -q --disable-pip-version-check
 
 # Installs the requirements in the first prerequisite into the environment in the target's folder. The target records that this is done.
@@ -100,6 +105,20 @@ $(RUFF):
 	$(call install,python3-venv)
 	$(CREATE_VENV) $(RUFF_HOME)
 	$(RUFF_HOME)/bin/$(PIP_INSTALL) ruff==$(RUFF_VERSION)
+
+$(MYPY_HOME)/bin/mypy:
+	$(call install,python3-venv)
+	$(CREATE_VENV) $(MYPY_HOME)
+	$(MYPY_HOME)/bin/$(PIP_INSTALL) mypy==$(MYPY_VERSION)
+
+$(BIOME_HOME)/bin/biome:
+	micromamba create -q -y -p $(abspath $(BIOME_HOME)) -c conda-forge biome=$(BIOME_VERSION)
+
+.PHONY: linters
+
+# Without micromamba, new JavaScript files are reported as not checked.
+linters: $(RUFF) $(MYPY_HOME)/bin/mypy $(if $(shell command -v micromamba),$(BIOME_HOME)/bin/biome)
+	$(call install,shellcheck)
 
 # ---- The manual ----
 
@@ -203,7 +222,7 @@ $(SCHEMA_SUITE): | $(VENV)
 
 .PHONY: test-tools benchmark-tools client-tools console-tools container-tools drill-tools all-examples publishing-tools rehearsal-tools arm64-tools
 
-test-tools: toolchain build-packages test-packages $(VENV) $(SCHEMA_SUITE) download-etcd kafka-messages
+test-tools: toolchain build-packages test-packages linters $(VENV) $(SCHEMA_SUITE) download-etcd kafka-messages
 
 benchmark-tools: test-tools java-packages console-tools ## Install what the programs in Benchmarks need
 	$(call install,jq librdkafka-dev valgrind wrk)
