@@ -51,6 +51,9 @@ package final class ClusterSession {
 
     package var admin: AdminClient { client.admin }
 
+    /// The addresses whose last connection has failed.
+    package var failingAddresses: Set<BrokerAddress> { outage.failingAddresses }
+
     /// Whether a signal has arrived for which `onInterrupt` is still to be called.
     package var isInterruptPending: Bool {
         var pending = sigset_t()

@@ -23,6 +23,7 @@ final class OutageNotice {
     private var reached: Set<BrokerAddress> = []
     /// An address that the cluster has advertised, and at which no broker has ever responded to this command.
     private(set) var unreachedAddress: BrokerAddress?
+    private(set) var failingAddresses: Set<BrokerAddress> = []
 
     /// - Parameter shard: its timer prints the first notice on a terminal, if there is no connection after a second.
     init(_ options: ClusterOptions, eventLoop: EventLoop, terminal: Terminal) {
@@ -40,9 +41,11 @@ final class OutageNotice {
             if case .lost = state { say("connected again (\(endpoint))\n") }
             state = .connected
             reached.insert(endpoint)
+            failingAddresses.remove(endpoint)
             if unreachedAddress == endpoint { unreachedAddress = nil }
         case .failed(let endpoint, let reason):
             lastFailure = "\(endpoint): \(reason)"
+            failingAddresses.insert(endpoint)
             if !reached.contains(endpoint), !bootstrapAddresses.contains(endpoint) { unreachedAddress = endpoint }
             guard case .connected = state else { return }
             state = .lost

@@ -96,8 +96,8 @@ def test_without_a_broker(tools):
     server = f"--bootstrap-server 127.0.0.1:{reserve_port()}"
     tools.run(f"kafka-console-producer {server} --topic t --max-block-ms 500", input="lost\n", status=1)
     tools.run(f"kafka-consumer-groups {server} --list --timeout 500", status=1)
-    done = tools.run(f"kafka-console-consumer {server} --topic t --group g --timeout-ms 500")
-    assert done.stderr.endswith("Processed a total of 0 messages\n")
+    done = tools.run(f"kafka-console-consumer {server} --topic t --group g --timeout-ms 2000", status=1)
+    assert done.stderr.endswith("because no broker has responded.\nProcessed a total of 0 messages\n")
 
 
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGINT, 130), (signal.SIGTERM, 143)])
@@ -209,7 +209,7 @@ def test_an_init_script_makes_a_user_who_logs_in_with_a_jaas_file(tools, tmp_pat
         tools.run(removal, input="y\n")
         tools.run(producer, input="denied\n", env=ann, status=1)
         reader = f"kafka-console-consumer --bootstrap-server {address} --consumer.config {login} --topic t"
-        assert "AuthorizationException" in tools.run(reader, env=ann).stderr
+        assert "AuthorizationException" in tools.run(reader, env=ann, status=1).stderr
 
 
 def test_cub_waits_for_enough_brokers(tools, make_broker):
@@ -310,6 +310,11 @@ def test_a_partition_without_a_leader_holds_up_no_other(tools, tmp_path):
         stopped.stop()
         assert tools.run(consume).stdout == "tea\n"
         assert tools.run(f"{consume} --group after").stdout == "tea\n"
+        # Neither the silence of that partition nor a lag without it is an answer.
+        server = f"--bootstrap-server {running.address}"
+        silent = tools.run(f"kafka-console-consumer {server} --topic t --partition 1 --timeout-ms 10000", status=1)
+        assert "t-1 has no leader" in silent.stderr
+        tools.run(f"kafka-consumer-groups {server} --describe --group before --timeout 3000", status=1)
 
 
 @pytest.mark.nightly

@@ -1,8 +1,9 @@
 """Kafka's tools and those of the image print the same and end with the same status, each against a new broker.
 
 A transcript has shell commands after `$ `. Below each is the standard output that Kafka 4.3.1 gave, with `$` at the end
-of each line, and the exit status in brackets unless it is 0. To add a case, add its command and run the nightly test,
-which names a file with what Kafka did.
+of each line, and the exit status in brackets unless it is 0. `[0, here 1]` marks a failure that only the image's
+tool shows in its status. To add a case, add its command and run the nightly test, which names a file with what Kafka
+did.
 """
 
 import os
@@ -42,6 +43,7 @@ TOPIC_ID = re.compile(r"(?<=TopicId: )[\w-]{22}")
 TOPIC_SETTINGS = re.compile(r"(?<=\tConfigs: ).+")
 # The column LEADER-EPOCH. A reset by Kafka's tool stores no epoch, and one by the image's tool does.
 EPOCH_AFTER_RESET = re.compile(r"^(  billing +\S+ +\d +)-(?= +\d+ +\d+ +\d+ )", re.MULTILINE)
+HIDDEN_FAILURE = "  [0, here 1]\n"
 
 
 @pytest.fixture(params=NAMES)
@@ -135,7 +137,7 @@ def replay(transcript, broker, tools, environment):
 
 @pytest.mark.martlet
 def test_the_tools_of_the_image(transcript, broker, tmp_path):
-    expected = EPOCH_AFTER_RESET.sub(r"\g<1>0", transcript)
+    expected = EPOCH_AFTER_RESET.sub(r"\g<1>0", transcript).replace(HIDDEN_FAILURE, "  [1]\n")
     assert replay(transcript, broker, link_tools(tmp_path), dict(os.environ)) == expected
 
 
@@ -146,4 +148,4 @@ def test_the_tools_of_kafka(transcript, broker, tmp_path):
     kafka = Tools(need("KAFKA_HOME"), broker)
     seen = replay(transcript, broker, f"{kafka.home}/bin", kafka.environment())
     (tmp_path / "seen.txt").write_text(seen)
-    assert seen == transcript, f"Kafka's transcript is {tmp_path / 'seen.txt'}"
+    assert seen == transcript.replace(HIDDEN_FAILURE, ""), f"Kafka's transcript is {tmp_path / 'seen.txt'}"

@@ -98,7 +98,7 @@ def test_the_tool_for_consumer_groups_leaves_a_queue_alone(broker, tmp_path):
     tool = [link_tools(tmp_path) / "kafka-consumer-groups", "--bootstrap-server", broker.address]
     reset = "--reset-offsets --group workers --topic jobs --to-latest --execute"
     done = subprocess.run(tool + reset.split(), capture_output=True, text=True, timeout=60)
-    assert "is not a consumer group" in done.stdout
+    assert done.returncode == 1 and "is not a consumer group" in done.stdout
     assert numbers(take(broker, 3)) == [0, 1, 2]
 
 

@@ -25,6 +25,7 @@ final class ConsoleConsumerRun: GroupConsumerDelegate {
     private var state = State.starting
     /// The offset after the last printed record, by partition.
     private var printedOffsets: [TopicPartition: Int64] = [:]
+    private var assigned: Set<TopicPartition> = []
     private var count = 0
     private var lastRecordTime: MonotonicTime
 
@@ -42,6 +43,7 @@ final class ConsoleConsumerRun: GroupConsumerDelegate {
             let consumer = Consumer(client: session.client, configuration: plan.membership.fetching)
             state = .readingPartition(consumer)
             consumer.delegate = self
+            assigned = [partition]
             consumer.assign(partition, from: start)
         case .topic(let topic): subscribe(to: [topic])
         case .pattern(let pattern): discoverTopics(matching: pattern)
@@ -85,11 +87,13 @@ final class ConsoleConsumerRun: GroupConsumerDelegate {
     func groupConsumer(_ consumer: GroupConsumer, assigned partitions: [TopicPartition]) {
         // Another member may have read on since this one last had a partition.
         for partition in partitions { printedOffsets[partition] = nil }
+        assigned.formUnion(partitions)
     }
 
     func groupConsumer(
         _ consumer: GroupConsumer, revoking partitions: [TopicPartition], areLost: Bool, done: @escaping () -> Void
     ) {
+        assigned.subtract(partitions)
         done()
     }
 
@@ -141,16 +145,35 @@ final class ConsoleConsumerRun: GroupConsumerDelegate {
             session.terminal.writeError(
                 "No record arrived within \(timeout.milliseconds) ms: org.apache.kafka.common.errors.TimeoutException\n"
             )
-            end(.success)
+            guard let outage else { return end(.success) }
+            session.terminal.writeError("Records may be missing, because \(outage).\n")
+            end(.failure)
         }
     }
 
-    /// Kafka's tool prints an error of its consumer, and then ends with status 0.
+    /// Why the silence does not show that all records were read; nil if nothing is known to be away.
+    private var outage: String? {
+        let cluster = session.client.metadata
+        if cluster.brokers.isEmpty, !session.failingAddresses.isEmpty { return "no broker has responded" }
+        for partition in assigned.sorted() {
+            let partitions = cluster.topics[partition.topic]?.partitions ?? []
+            guard let state = partitions.first(where: { $0.index == partition.partition }) else { continue }
+            guard let leader = state.leader.flatMap({ cluster.brokers[$0] }) else {
+                return "\(partition) has no leader"
+            }
+            if session.failingAddresses.contains(leader.endpoint) {
+                return "the leader of \(partition) does not respond"
+            }
+        }
+        return nil
+    }
+
+    /// Kafka's tool prints an error of its consumer too, but then ends with status 0.
     private func stop(after error: ClientError) {
         guard !isEnding else { return }
         session.report(error)
         session.terminal.writeError("Error processing message, terminating consumer process: \(error.javaText)\n")
-        end(.success)
+        end(.failure)
     }
 
     /// A second signal ends the wait for the last commit.

@@ -7,9 +7,16 @@ import MartletKafkaProtocol
 
 /// The actions of `kafka-consumer-groups`. Each prints its result and finishes the session.
 ///
-/// As with Kafka's tool, what a broker refuses is printed on standard output, and the exit status is 0 all the same.
+/// As with Kafka's tool, what a broker refuses is printed on standard output. Kafka's exit status is 0 all the same. Here it is 1,
+/// unless something that was to be deleted does not exist: scripts clean up that way.
 struct ConsumerGroups {
     enum View { case offsets, members, state }
+
+    private struct Table {
+        let text: String
+        /// Why figures are missing.
+        let problems: [String]
+    }
 
     let session: ClusterSession
 
@@ -43,13 +50,17 @@ struct ConsumerGroups {
     /// Prints no table unless all groups can be described.
     func describe(_ names: [String], view: View, isVerbose: Bool) {
         var tables = ""
+        var problems: [String] = []
         let finish = orFail { (_: Void) in
             session.write(tables)
-            session.finish()
+            session.finish(lacking: problems)
         }
         session.client.changeEach(names, completion: finish) { name, next in
             describe(name, view: view, isVerbose: isVerbose) { result in
-                if case .success(let table) = result { tables += table }
+                if case .success(let table) = result {
+                    tables += table.text
+                    problems += table.problems
+                }
                 guard case .failure(let error) = result, error.code == .broker(.groupIdNotFound) else {
                     return next(result.map { _ in })
                 }
@@ -61,6 +72,7 @@ struct ConsumerGroups {
     func delete(_ names: [String]) {
         var deleted: [String] = []
         var failures = ""
+        var isComplete = true
         let finish = orFail { (_: Void) in
             let list = deleted.map { "'\($0)'" }.joined(separator: ", ")
             if failures.isEmpty {
@@ -70,7 +82,7 @@ struct ConsumerGroups {
                 session.write(failures)
                 if !deleted.isEmpty { session.write("\nThese consumer groups were deleted successfully: \(list)\n") }
             }
-            session.finish()
+            session.finish(isComplete ? .success : .failure)
         }
         session.client.changeEach(names, completion: finish) { name, next in
             session.admin.groups.delete(name) { result in
@@ -79,6 +91,7 @@ struct ConsumerGroups {
                 case .failure(let error) where error.isOfConnection: return next(result)
                 case .failure(let error):
                     failures += "* Group '\(name)' could not be deleted due to: \(error.javaText)\n"
+                    if !error.isOfMissingThing { isComplete = false }
                 }
                 next(.success(()))
             }
@@ -123,20 +136,20 @@ struct ConsumerGroups {
         guard !session.hasFinished else { return }
         writeError("Executing consumer group command failed due to \(javaText)")
         session.report(error)
-        // Unlike with Kafka's tool, a health check can tell that no broker has responded, or that one was missing.
-        let isOutage = error.isOfConnection || error.code == .leaderUnavailable
-        session.finish(isOutage ? .failure : .success)
+        session.finish(.failure)
     }
 
     func writeError(_ text: String) { session.write("\nError: \(text)\n") }
 
-    private func describe(_ name: String, view: View, isVerbose: Bool, completion: @escaping AdminCompletion<String>) {
+    private func describe(_ name: String, view: View, isVerbose: Bool, completion: @escaping AdminCompletion<Table>) {
         guard view != .offsets else {
             return session.admin.groups.report(on: name) { result in
                 completion(
                     result.flatMap { report in
-                        session.warn(report.problems)
-                        return checked(GroupTables.offsets(report, isVerbose: isVerbose), of: report.description)
+                        // The table does not say whether the group is stuck, so only a missing end makes it partial.
+                        let problems = report.unknownEnds.isEmpty ? [] : report.problems
+                        let text = GroupTables.offsets(report, isVerbose: isVerbose)
+                        return checked(text, of: report.description, problems: problems)
                     })
             }
         }
@@ -154,7 +167,9 @@ struct ConsumerGroups {
     }
 
     /// Returns the table if the group is one of consumers, and notes on standard error if it is not stable.
-    private func checked(_ table: String, of group: GroupDescription) -> Result<String, ClientError> {
+    private func checked(_ text: String, of group: GroupDescription, problems: [String] = []) -> Result<
+        Table, ClientError
+    > {
         guard group.kind == .classic || group.kind == .consumer else {
             return .failure(ClientError(.groupIdNotFound, doing: "describing group \(group.name)"))
         }
@@ -164,7 +179,7 @@ struct ConsumerGroups {
         case "Empty": session.terminal.writeError("\nConsumer group '\(name)' has no active members.\n")
         default: session.terminal.writeError("\nWarning: Consumer group '\(name)' is rebalancing.\n")
         }
-        return .success(table)
+        return .success(Table(text: text, problems: problems))
     }
 
     private func reportDeletion(
@@ -184,6 +199,14 @@ struct ConsumerGroups {
             session.write("Request succeeded for deleting offsets from group \(group).\n")
         }
         session.write(GroupTables.deletedOffsets((skipped + outcomes).sorted { $0.topic < $1.topic }))
-        session.finish()
+        var errors = (skipped + outcomes).compactMap(\.error)
+        if case .failure(let error) = result { errors.append(error) }
+        session.finish(errors.allSatisfy(\.isOfMissingThing) ? .success : .failure)
+    }
+}
+
+extension ClientError {
+    fileprivate var isOfMissingThing: Bool {
+        code == .broker(.groupIdNotFound) || code == .broker(.unknownTopicOrPartition)
     }
 }

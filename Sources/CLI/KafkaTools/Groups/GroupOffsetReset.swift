@@ -63,20 +63,25 @@ struct GroupOffsetReset {
 
     func start(for names: [String], in groups: ConsumerGroups) {
         var moves: [(group: String, move: OffsetMove)] = []
+        var isComplete = true
         let finish = groups.orFail { (_: Void) in
             groups.session.write(exports ? csv(of: moves) + "\n" : GroupTables.newOffsets(moves))
-            groups.session.finish()
+            groups.session.finish(isComplete ? .success : .failure)
         }
         groups.session.client.changeEach(names, completion: finish) { name, next in
             reset(name, in: groups) { result in
-                if case .success(let own) = result { moves += own.map { (name, $0) } }
+                switch result {
+                case .success(let own?): moves += own.map { (name, $0) }
+                case .success(nil), .failure: isComplete = false
+                }
                 next(result.map { _ in })
             }
         }
     }
 
-    /// - Parameter completion: gets no moves for a group that is skipped.
-    private func reset(_ name: String, in groups: ConsumerGroups, completion: @escaping AdminCompletion<[OffsetMove]>) {
+    /// - Parameter completion: gets nil for a group that is skipped with an error.
+    private func reset(_ name: String, in groups: ConsumerGroups, completion: @escaping AdminCompletion<[OffsetMove]?>)
+    {
         let session = groups.session
         let offsets: OffsetTarget
         switch target {
@@ -94,7 +99,7 @@ struct GroupOffsetReset {
                 session.warn(moves.compactMap { move in move.note.map { "\(move.partition): \($0)" } })
                 for move in moves where move.isAfterLastRecord { warnOfEnd(of: move.partition, in: session) }
                 if executes {
-                    execute(plan, in: session, completion: completion)
+                    execute(plan, in: session) { completion($0.map(Optional.some)) }
                 } else {
                     completion(.success(moves))
                 }
@@ -102,14 +107,14 @@ struct GroupOffsetReset {
                 groups.writeError(
                     "Assignments can only be reset if the group '\(name)' is inactive, but the current state is \(group.state)."
                 )
-                completion(.success([]))
+                completion(.success(nil))
             case .failure(.otherType):
                 groups.writeError("Group \(name) is not a consumer group.")
-                completion(.success([]))
+                completion(.success(nil))
             case .failure(.noOffsets): completion(.success([]))
             case .failure(.emptyList):
                 groups.writeError("No reset plan for group \(name) found")
-                completion(.success([]))
+                completion(.success(nil))
             case .failure(let error): session.refuse("\(error)", nil)
             }
         }
