@@ -79,6 +79,8 @@ Logins by SASL:
 * AlterConfigs refuses the settings that decide who may log in, such as `sasl.jaas.config` and `sasl.enabled.mechanisms`. Kafka stores them for the next start, but does not change a
   running listener, so a revoked password would seem to be gone. The timing of Kerberos' and OAuth's renewals is stored as in Kafka, but Martlet takes it only from the settings of its start.
 * A Kerberos principal that no rule maps is refused at its login. Kafka closes the connection at the next request.
+* A login by Kerberos ends with its ticket, and clients log in again (KIP-368). In Kafka it lasts as long as its connection, unless `connections.max.reauth.ms` is set.
+* A change of a broker's trust store needs ALTER on the cluster besides ALTER_CONFIGS, since it can make anybody a super user.
 * In the middle of a login any request but SaslAuthenticate closes the connection; Kafka responds with ILLEGAL_SASL_STATE first.
 * Before a login a frame may have 32 KiB, not 512, unless `sasl.server.max.receive.size` is set.
 * A user's name and a salt have at most 1,024 bytes. The owner of a delegation token must be a `User`. There are at most 20,000 tokens,

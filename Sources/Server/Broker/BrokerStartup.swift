@@ -53,7 +53,7 @@ struct BrokerStartup {
         shardCount =
             configuration.shardCount ?? BrokerConfiguration.defaultShardCount(processors: ProcessSetup.processorCount)
         https = try HTTPSecurity(configuration)
-        kerberos = try KerberosAuthority.all(for: configuration.sasl)
+        kerberos = try KerberosAuthority.all(for: configuration)
         if let store = configuration.metadataStore {
             cluster = try ClusterSettings(store, makeClient: etcd, fileSystem: fileSystem)
         } else {

@@ -15,7 +15,9 @@ package struct KerberosError: Error, Sendable, CustomStringConvertible {
         case wrongKey
         /// The ticket cache has no valid ticket.
         case noTicket
-        /// The same settings may work in a moment: a token was seen before, or a ticket is not valid yet.
+        /// The token was seen before. A new one may work.
+        case replay
+        /// The same settings may work in a moment, as when a ticket is not valid yet.
         case temporary
         case other
     }
@@ -42,13 +44,14 @@ package struct KerberosError: Error, Sendable, CustomStringConvertible {
         case MARTLET_KRB5_UNKNOWN_SERVICE: kind = .unknownService
         case MARTLET_KRB5_WRONG_KEY: kind = .wrongKey
         case MARTLET_KRB5_NO_TICKET: kind = .noTicket
-        case MARTLET_KRB5_REPLAY, MARTLET_KRB5_NOT_YET_VALID: kind = .temporary
+        case MARTLET_KRB5_REPLAY: kind = .replay
+        case MARTLET_KRB5_NOT_YET_VALID: kind = .temporary
         default: kind = .other
         }
     }
 
     /// Whether another attempt with the same settings may succeed.
-    package var isTemporary: Bool { kind == .unreachableKDC || kind == .temporary }
+    package var isTemporary: Bool { kind == .unreachableKDC || kind == .replay || kind == .temporary }
 
     /// What an operator should do; nil if the reason is all that is known.
     package var advice: String? {
@@ -62,7 +65,7 @@ package struct KerberosError: Error, Sendable, CustomStringConvertible {
             "sasl.kerberos.service.name and the broker's advertised host must be the two components of its principal"
         case .wrongKey: "the keytab lacks the principal's current key; export it from the KDC again"
         case .noTicket: "get a new ticket with kinit, or use a keytab"
-        case .temporary, .other: nil
+        case .replay, .temporary, .other: nil
         }
     }
 

@@ -142,6 +142,26 @@ def test_a_recorded_login_cannot_be_repeated(realm, tmp_path):
         wait_until(lambda: "replay" in (tmp_path / "audit").read_text())
 
 
+def test_a_recorded_login_cannot_be_repeated_after_a_restart(realm, tmp_path):
+    with new_broker(tmp_path, realm.keytab) as broker:
+        token = initiator(realm.ann).step()
+        Peer(broker).handshake("GSSAPI").exchange(token)
+        # A login does not wait for a slow disk. The file begins with a seed of 16 bytes.
+        cache = broker.data / "kerberos-replay-cache"
+        wait_until(lambda: cache.exists() and cache.stat().st_size > 16)
+        broker.restart_after_kill()
+        with pytest.raises(ConnectionError):
+            Peer(broker).handshake("GSSAPI").exchange(token)
+        wait_until(lambda: "replay" in (tmp_path / "audit").read_text())
+        assert Peer(broker).log_in(initiator(realm.ann)).is_served()
+
+
+def test_a_replay_cache_that_cannot_be_written_keeps_nobody_out(realm, tmp_path):
+    with new_broker(tmp_path, realm.keytab) as broker:
+        (broker.data / "kerberos-replay-cache").mkdir()
+        assert Peer(broker).log_in(initiator(realm.ann)).is_served()
+
+
 def test_a_malformed_token_lets_nobody_in(realm, shared):
     generator = random.Random(SEED)
     for _ in range(60):
@@ -199,6 +219,15 @@ def test_a_client_logs_in_again_as_the_same_user(realm, tmp_path):
         assert peer.lifetime == 600_000
         assert peer.log_in(initiator(realm.ann, mutual=True)).is_served()
         assert refusal(peer.log_in, initiator(cache_of(realm, "bob")))[0] == 58
+
+
+def test_a_login_lasts_for_as_long_as_its_ticket_is_accepted(realm, shared):
+    keytab = realm.kdc.add("hourly")
+    peer = Peer(shared).log_in(initiator(realm.kdc.kinit("hourly", keytab, "-l", "1h")))
+    # Kerberos tolerates five minutes between clocks.
+    assert 3_000_000 < peer.lifetime <= 3_900_000
+    peer.log_in(initiator(realm.kdc.kinit("hourly", keytab, "-l", "2h")))
+    assert peer.lifetime > 3_900_000 and peer.is_served()
 
 
 def test_a_new_key_needs_no_restart(realm, tmp_path):
@@ -281,6 +310,21 @@ def test_java_logs_in_again_and_again(realm, tmp_path, java_classes):
         ]
         with Tools(need("KAFKA_HOME"), broker).start_class(java_classes, "Logins", *files) as java:
             java.wait_for("logged in again 2 times")
+
+
+@pytest.mark.nightly
+def test_java_renews_a_login_that_ends_with_its_ticket(realm, tmp_path, java_classes, monkeypatch):
+    keytab = realm.kdc.add("short", "-maxlife", "15s")
+    (tmp_path / "skew.conf").write_text("[libdefaults]\nclockskew = 15\n")
+    monkeypatch.setenv("KRB5_CONFIG", f"{tmp_path / 'skew.conf'}:{realm.kdc.configuration}")
+    with new_broker(tmp_path, realm.keytab) as broker:
+        lazy = Peer(broker).log_in(initiator(realm.kdc.kinit("short", keytab)))
+        settings = {"bootstrap_servers": broker.address, "sasl_kerberos_min_time_before_relogin": 0}
+        file = client_file(tmp_path / "short", keytab_entry("short", keytab), **settings)
+        with Tools(need("KAFKA_HOME"), broker).start_class(java_classes, "Logins", file) as java:
+            java.wait_for("logged in again 1 times")
+        wait_until(lambda: not lazy.is_served(), interval=0.5)
+        wait_until(lambda: "the login has expired" in (tmp_path / "audit").read_text())
 
 
 # Martlet as a client

@@ -74,7 +74,7 @@ struct LoginAuthority: SaslAuthority, Sendable {
         guard let kerberos = kerberosAuthorities.first(where: { $0.settings == realm.kerberos }) else {
             throw SaslError("Kerberos is not configured")
         }
-        return try kerberos.accept(kerberosToken)
+        return try kerberos.accept(kerberosToken, now: now)
     }
 }
 

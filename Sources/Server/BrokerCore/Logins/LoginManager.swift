@@ -81,6 +81,10 @@ package final class LoginManager {
             if waiting[address] == 0 { waiting[address] = nil }
             completion(progress)
         }
+        guard exchange.mechanism != .gssapi else {
+            checkTicket(job, completion: finish)
+            return
+        }
         guard exchange.mechanism == .oauthBearer, let source = realm.provider?.keys else {
             run(job, with: JSONWebKeySet(), completion: finish)
             return
@@ -104,6 +108,18 @@ package final class LoginManager {
             var exchange = exchange
             let step = exchange.receive(message, authority)
             return (exchange, step)
+        }
+    }
+
+    private func checkTicket(_ job: Job, completion: @escaping (Progress) -> Void) {
+        run(job, with: JSONWebKeySet()) { [self] progress in
+            let kerberos = view.context.kerberos.first { $0.settings == job.realm.kerberos }
+            guard let (exchange, step) = progress, case .challenge = step, let kerberos else {
+                return completion(progress)
+            }
+            kerberos.replayFile.add(job.message, on: loop) { repetition in
+                completion((exchange, repetition.map(SaslServer.Step.refused) ?? step))
+            }
         }
     }
 

@@ -122,7 +122,7 @@ final class SaslAuthenticator: RequestServer {
             let leftMs = min(expiryMs - loop.systemTime.timestamp, Self.longestLifetimeMs)
             timer = loop.schedule(after: .milliseconds(leftMs + 1)) { [self] in checkCredential(of: session) }
         case nil where identity?.expiryMs != nil:
-            // After the expiry of an OAuth token an idle client may still log in again. But a fetch must not go on waiting.
+            // After the expiry of an OAuth token or a ticket an idle client may still log in again. But a fetch must not go on waiting.
             timer = loop.schedule(at: loginEnd + Self.gracePeriod) { [self] in
                 if session.busy.cancel != nil { end(session, because: "the login has expired") }
             }

@@ -67,15 +67,18 @@ void martlet_krb5_context_free(martlet_krb5_context *context);
 /* A service principal with its keytab, which is read for each token. Any number of threads may use it at a time. */
 typedef struct martlet_krb5_acceptor martlet_krb5_acceptor;
 
-martlet_krb5_acceptor *martlet_krb5_acceptor_open(const char *keytab, const char *principal, martlet_krb5_error *error);
+/* `replay_cache` is the library's name of a cache, or NULL for the one in the memory of this process. */
+martlet_krb5_acceptor *martlet_krb5_acceptor_open(
+    const char *keytab, const char *principal, const char *replay_cache, martlet_krb5_error *error);
 /* The default realm of krb5.conf; empty if there is none. */
 const char *martlet_krb5_acceptor_default_realm(const martlet_krb5_acceptor *acceptor);
 void martlet_krb5_acceptor_free(martlet_krb5_acceptor *acceptor);
 
-/* Checks a client's initial token. `client` gets its principal. `reply` stays empty unless it wants mutual authentication. */
+/* Checks a client's initial token. `client` gets its principal. `reply` stays empty unless it wants mutual authentication.
+   `seconds` gets how much longer its ticket is accepted, which includes the tolerance for clocks in krb5.conf. */
 martlet_krb5_context *martlet_krb5_accept(
     const martlet_krb5_acceptor *acceptor, const void *token, size_t count, martlet_krb5_buffer *client,
-    martlet_krb5_buffer *reply, martlet_krb5_error *error);
+    martlet_krb5_buffer *reply, uint32_t *seconds, martlet_krb5_error *error);
 
 /* ---- The client's side ---- */
 
