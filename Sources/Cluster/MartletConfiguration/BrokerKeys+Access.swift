@@ -50,6 +50,16 @@ extension BrokerKeys {
         "listener.security.protocol.map", "ssl.client.auth", "martlet.ssl.crl.location",
     ]
 
+    /// The name in IncrementalAlterConfigs by which a broker stores its metadata in an etcd that has lost it. It is no setting.
+    package static let metadataRecovery = "martlet.metadata.recover"
+
+    /// Whether a change of this setting at run time decides who gets the metadata, or who is let in. The name may have a listener's prefix.
+    package static func decidesTrust(_ name: String) -> Bool {
+        let key = definition(name)?.name ?? name
+        return protections.contains(key) || key.hasPrefix("ssl.truststore.") || key == BrokerSetting.metadataStore.name
+            || key == metadataRecovery
+    }
+
     static let access = definitions(
         .authorizerClassName, .superUsers, .allowEveryoneIfNoAclFound, .authorizerMode, .securityAcceptOpen,
         .configProviders, .auditFile, .auditTopic)

@@ -31,7 +31,7 @@ enum IncrementalAlterConfigsHandler {
                 controllerChannel.moveMetadata(to: store, isDryRun: isDryRun, completion: completion)
             }
         }
-        if refused.isEmpty, let change = onlyChange(of: "martlet.metadata.recover", body, context),
+        if refused.isEmpty, let change = onlyChange(of: BrokerKeys.metadataRecovery, body, context),
             change.value == "true"
         {
             return perform(changeOf: change.name, body: body, context: context) { isDryRun, completion in

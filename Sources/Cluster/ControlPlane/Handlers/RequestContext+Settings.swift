@@ -1,5 +1,6 @@
 import MartletAuthorization
 import MartletBrokerCore
+import MartletConfiguration
 import MartletController
 import MartletKafkaMessages
 import MartletMetadata
@@ -10,9 +11,20 @@ protocol SettingsRow: Sendable {
     var resourceName: String { get set }
 }
 
-extension AlterConfigsRequest.AlterConfigsResource: SettingsRow {}
+/// The row for one resource in a request.
+protocol SettingsChangeRow: SettingsRow {
+    var settingNames: [String] { get }
+}
+
+extension AlterConfigsRequest.AlterConfigsResource: SettingsChangeRow {
+    var settingNames: [String] { configs.map(\.name) }
+}
+
+extension IncrementalAlterConfigsRequest.AlterConfigsResource: SettingsChangeRow {
+    var settingNames: [String] { configs.map(\.name) }
+}
+
 extension AlterConfigsResponse.AlterConfigsResourceResponse: SettingsRow {}
-extension IncrementalAlterConfigsRequest.AlterConfigsResource: SettingsRow {}
 extension IncrementalAlterConfigsResponse.AlterConfigsResourceResponse: SettingsRow {}
 
 extension SettingsRow where Self: Outcome {
@@ -29,19 +41,24 @@ extension RequestContext {
     /// request is postponed.
     ///
     /// - Parameter records: what the controller would store for these rows.
-    func screen<Row: SettingsRow, RowResponse: SettingsRow & Outcome>(
+    func screen<Row: SettingsChangeRow, RowResponse: SettingsRow & Outcome>(
         _ rows: inout [Row], records: @escaping @Sendable (Controller, [Row]) -> [MetadataRecord]
     ) -> [RowResponse]? {
-        let denied = rows.removeRefused { row in
-            denial(of: .alterConfigs, on: Resource(configured: row.resourceType, row.resourceName)).map {
-                RowResponse($0, for: row)
-            }
-        }
+        let denied = rows.removeRefused { row in denial(ofChanging: row).map { RowResponse($0, for: row) } }
         let trial = TLSTrial.outcome(for: self, types: rows.map(\.resourceType)) { [rows] in records($0, rows) }
         guard let trial else { return nil }
         return denied
             + rows.removeRefused { row in
                 trial.refusal(of: row.resourceType, row.resourceName).map { RowResponse($0, for: row) }
             }
+    }
+
+    /// Whoever chooses whom a broker trusts can gain every permission. So that needs ALTER, as a change of users and ACLs does.
+    private func denial(ofChanging row: some SettingsChangeRow) -> ControllerError? {
+        let resource = Resource(configured: row.resourceType, row.resourceName)
+        if let denial = denial(of: .alterConfigs, on: resource) { return denial }
+        let isOfBrokers = row.resourceType == ConfigurationResource.Kind.broker.rawValue
+        guard isOfBrokers, row.settingNames.contains(where: BrokerKeys.decidesTrust) else { return nil }
+        return denial(of: .alter, on: .cluster)
     }
 }
