@@ -19,6 +19,8 @@ public enum AccountRecord: Sendable, Equatable, CustomStringConvertible {
     case tokenRemoval(id: Name)
     /// Replaces the user's logouts. Only if `FormatLevel.hasLogouts`.
     case logouts(user: Principal, Logouts)
+    /// Replaces the keys of all brokers. Only if `FormatLevel.hasSessionKeys`.
+    case sessionKeys([SessionKey])
 
     /// Holds no secret.
     public var description: String {
@@ -32,6 +34,7 @@ public enum AccountRecord: Sendable, Equatable, CustomStringConvertible {
         case .token(let token): "let delegation token \(token.id) of \(token.owner) last until \(token.expiryMs)"
         case .tokenRemoval(let id): "delete delegation token \(id)"
         case .logouts(let user, _): "set the ended sessions of \(user)"
+        case .sessionKeys: "set the keys that sign sessions"
         }
     }
 }
@@ -47,6 +50,7 @@ extension AccountRecord {
         case secret, credential, credentialRemoval, token, tokenRemoval, secretWithoutUsers, previousCredential,
             retirement
         case logouts = 33
+        case sessionKeys = 34
     }
 
     func encode(into writer: inout ByteWriter) {
@@ -89,6 +93,10 @@ extension AccountRecord {
             writer.write(Kind.logouts.rawValue)
             writer.writeField(user)
             logouts.encode(into: &writer)
+        case .sessionKeys(let keys):
+            writer.write(Kind.sessionKeys.rawValue)
+            writer.writeUnsignedVarint(UInt32(keys.count))
+            for key in keys { key.encode(into: &writer) }
         }
     }
 
@@ -105,6 +113,11 @@ extension AccountRecord {
         case .logouts:
             let user = try cursor.principal()
             self = .logouts(user: user, try Logouts(from: &cursor))
+        case .sessionKeys:
+            let keys = try cursor.elements(minimumSize: 44) { cursor throws(DecodeError) in
+                try SessionKey(from: &cursor)
+            }
+            self = .sessionKeys(keys)
         case nil: throw .unsupportedVersion
         }
     }

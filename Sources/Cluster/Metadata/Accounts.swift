@@ -20,6 +20,8 @@ public struct Accounts: Sendable, Equatable {
     public private(set) var tokens: PersistentMap<Name, DelegationToken> = [:]
     /// The ended sessions of the console, by user. Some may have expired.
     public private(set) var logouts: PersistentMap<Principal, Logouts> = [:]
+    /// The keys whose sessions of the console may still be valid, the oldest first.
+    public private(set) var sessionKeys: [SessionKey] = []
     /// How many credentials have each style.
     private var styles: [ScramMechanism: [ScramSalting.Style: Int]] = [.sha256: [:], .sha512: [:]]
 
@@ -67,6 +69,7 @@ public struct Accounts: Sendable, Equatable {
         case .token(let token): tokens[token.id] = token
         case .tokenRemoval(let id): tokens[id] = nil
         case .logouts(let user, let ended): logouts[user] = ended.isEmpty ? nil : ended
+        case .sessionKeys(let keys): sessionKeys = keys
         }
     }
 
@@ -100,6 +103,7 @@ public struct Accounts: Sendable, Equatable {
         for (user, ended) in logouts.sorted(by: { $0.key.description < $1.key.description }) {
             records.append(.logouts(user: user, ended))
         }
+        if !sessionKeys.isEmpty { records.append(.sessionKeys(sessionKeys)) }
         return records + tokens.values.sorted { $0.id < $1.id }.map { .token($0) }
     }
 }

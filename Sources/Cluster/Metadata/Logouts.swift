@@ -8,6 +8,8 @@ extension FormatLevel {
 
 /// One login to the console or the HTTP API.
 public struct ConsoleSession: Sendable, Equatable {
+    public static let longestLifetimeMs: Int64 = 8 * 3_600_000
+
     public struct ID: Sendable, Equatable {
         /// In milliseconds since 1970.
         public let begunMs: Int64
@@ -43,7 +45,7 @@ public struct Logouts: Sendable, Equatable {
 
     static let maximumSessions = 100
     /// A logout is kept for this long after its session's expiry, for brokers whose clocks differ.
-    static let clockMarginMs: Int64 = 3_600_000
+    package static let clockMarginMs: Int64 = 3_600_000
 
     private var sessions: [ConsoleSession] = []
     private var cutoff: Cutoff?

@@ -29,14 +29,14 @@
 /// | 7 | How long a mirror's source keeps tombstones, and the `TombstoneGuarantee` of a mirrored partition. |
 /// | 8 | A topic's `ReplicationChoice`, and the throttle of a reassignment in version 3 of a partition's record. |
 /// | | Deleted topics and moved replicas (`RemovalRecord`). |
-/// | | A user's previous password, and the console's `Logouts`. |
+/// | | A user's previous password, and the console's `Logouts` and `SessionKey`s. |
 /// | | Which mirrors may have outdated settings. |
 /// | | The offsets that restores have skipped or reserved, and the former ids of restored topics. |
 /// | | The skipped offsets in a `MirrorEnd`, and the leader epoch of a `TombstoneGuarantee` for one replica. |
 /// | | The receipts of transactional ids that a coordinator has forgotten. |
 /// | | `martlet.queue.group` on the topics of older queues. |
 /// | | The leader's change, in the response to a forwarded request of the registry. |
-/// | | The file of declarations that has set an ACL or a quota (`RuleOwnerRecord`). |
+/// | | The files of declarations that have set an ACL or a quota (`RuleOwnerRecord`). |
 /// | | Earlier gaps in the cursors of the HTTP API, and a time in its event ids. |
 ///
 /// A new cluster begins at the newest level. An older one rises to it once all its brokers support it, unless one of them

@@ -4,6 +4,7 @@ import MartletBrokerCore
 import MartletBytes
 import MartletConfiguration
 import MartletController
+import MartletCryptography
 import MartletHTTPServer
 import MartletKafkaProtocol
 import MartletMetadata
@@ -44,16 +45,20 @@ package final class ConsoleAPIService: ShardService {
         let settings = policy.isSecured ? logins.settings.singleSignOn : nil
         let singleSignOn = settings.map { SingleSignOn($0, checker: checker, loop: shard.loop) }
         let logouts = LogoutManager(view: shard.view, loop: shard.loop, controllerChannel: shard.controllerChannel)
+        let keys = SessionKeyManager(view: shard.view, loop: shard.loop, controllerChannel: shard.controllerChannel)
         authenticator = ConsoleAuthenticator(
-            policy: policy, checker: checker, singleSignOn: singleSignOn, logouts: logouts, view: shard.view,
-            loop: shard.loop)
+            policy: policy, checker: checker, singleSignOn: singleSignOn, logouts: logouts, sessionKeys: keys,
+            view: shard.view, loop: shard.loop)
     }
 
     /// Starts to take requests from the HTTP thread. Called once, on shard 0.
     package func serve(_ http: ConsoleHTTP) {
         connectionLimit = http.connectionLimit
+        if policy.isSecured { authenticator?.sessionKeys.start() }
         http.open(peers.sender(0))
     }
+
+    package func metadataChanged(_: ClusterDelta) { authenticator?.sessionKeys.storeIfMissing() }
 
     package func stop() { authenticator = nil }
 
@@ -62,7 +67,7 @@ package final class ConsoleAPIService: ShardService {
     /// The signer of this cluster's tokens; nil until a secured cluster has its secret.
     var signer: TokenSigner? {
         if let stored = shard.view.image.accounts.secret {
-            // A configured key is mixed in, so that a copy of the metadata is not enough to forge tokens.
+            // A configured key is mixed in, so that a change of it ends all sessions.
             let configuredKey = shard.view.configurationAtStart.sasl.delegationTokens.secretKey ?? []
             return signer(for: stored, configuredKey: configuredKey)
         }
@@ -153,8 +158,9 @@ package final class ConsoleAPIService: ShardService {
             case .failure(let problem): completion(.failure(problem))
             case .success(let identity):
                 // This comes after the login, so that a stranger cannot make the controller write.
-                createSecretIfMissing { [self] in
-                    let caller = Result { () throws(Problem) in try authorize(request, as: identity) }
+                prepareKeys(opensSession: request.endpoint.kind == .login) { [self] in
+                    let key = authenticator.sessionKeys.key
+                    let caller = Result { () throws(Problem) in try authorize(request, as: identity, sessionKey: key) }
                     completion(caller)
                 }
             }
@@ -167,8 +173,16 @@ package final class ConsoleAPIService: ShardService {
         authenticator.logouts.end(session, of: user, completion: completion)
     }
 
+    /// Waits for the keys with which a request's tokens are signed.
+    func prepareKeys(opensSession: Bool, completion: @escaping () -> Void) {
+        guard opensSession, let keys = authenticator?.sessionKeys else {
+            return createSecretIfMissing(completion: completion)
+        }
+        createSecretIfMissing { keys.awaitAttempt(completion: completion) }
+    }
+
     /// Has the controller create the secret. If that fails, `signer` is still nil at the completion.
-    func createSecretIfMissing(completion: @escaping () -> Void) {
+    private func createSecretIfMissing(completion: @escaping () -> Void) {
         guard signer == nil else { return completion() }
         shard.controllerChannel.decide { controller, random in
             controller.createSecret(using: &random)
@@ -177,7 +191,9 @@ package final class ConsoleAPIService: ShardService {
         }
     }
 
-    private func authorize(_ request: APIRequest, as identity: HTTPAuthenticator.Accepted) throws(Problem) -> Caller {
+    private func authorize(_ request: APIRequest, as identity: HTTPAuthenticator.Accepted, sessionKey: SigningKey)
+        throws(Problem) -> Caller
+    {
         let access = shard.environment.access
         let image = shard.view.image
         guard let signer, let thisBroker = image.brokers[shard.view.nodeID],
@@ -186,7 +202,8 @@ package final class ConsoleAPIService: ShardService {
             throw Problem.metadataUnavailable
         }
         let caller = Caller(
-            identity: identity, peer: request.peer, signer: signer, image: image, endpoint: endpoint,
+            identity: identity, peer: request.peer, signer: signer, sessionKey: sessionKey, image: image,
+            endpoint: endpoint,
             authorizer: access.authorizer, isEnforced: !access.isObserving, checkedAt: shard.loop.now)
         if let permission = request.endpoint.kind.topicPermission {
             let topic = Resource.topic(request.http.parameters["topic"] ?? "")

@@ -12,8 +12,6 @@ import MartletTextFormats
 
 /// Logging in and out. A session is a signed token, of which the brokers store only the logout.
 enum SessionEndpoints {
-    private static let lifetimeMs: Int64 = 8 * 3_600_000
-
     static var all: [Endpoint] {
         [
             Endpoint(.get, path: "/session") { call, _ in
@@ -30,7 +28,9 @@ enum SessionEndpoints {
         guard call.worker.policy.isSecured else {
             throw Problem(.conflict, detail: "this broker has no security, so there is no login")
         }
-        let issued = try issueToken(for: call.caller.identity, signer: call.caller.signer, now: call.wallTime)
+        let caller = call.caller
+        let issued = try issueToken(
+            for: caller.identity, signer: caller.signer, key: caller.sessionKey, now: call.wallTime)
         let session = describe(call, expiryMs: issued.expiryMs, token: issued.token)
         respond(to: call, with: HTTPResponse(session), cookieToken: issued.token)
     }
@@ -52,13 +52,14 @@ enum SessionEndpoints {
 
     /// Returns the token of a new session, and its end in milliseconds since 1970.
     static func issueToken(
-        for identity: HTTPAuthenticator.Accepted, signer: TokenSigner, now: WallTime
+        for identity: HTTPAuthenticator.Accepted, signer: TokenSigner, key: SigningKey, now: WallTime
     ) throws(Problem) -> (token: String, expiryMs: Int64) {
         // Whoever logs in with a token gains no time. Otherwise a stolen one could be renewed for ever.
-        let expiryMs = min(identity.expiryMs ?? .max, now.timestamp + lifetimeMs)
+        let expiryMs = min(identity.expiryMs ?? .max, now.timestamp + ConsoleSession.longestLifetimeMs)
         var claims = UserClaims(login: identity.login, sealedFingerprint: identity.fingerprint.map(signer.seal))
         // Nor does the token of a session open another one, which would outlive the logout of the first.
         claims.sessionID = identity.session?.id ?? ConsoleSession.ID(begunMs: now.timestamp, nonce: makeNonce())
+        claims.signature = SessionSignature(of: claims, expiryMs: expiryMs, by: key)
         let token = signer.sign(claims.encoded, for: .session, until: WallTime(timestamp: expiryMs))
         guard token.utf8.count <= SessionCookie.maximumTokenBytes else {
             throw Problem(

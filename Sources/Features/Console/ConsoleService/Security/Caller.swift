@@ -1,5 +1,6 @@
 import MartletAuthorization
 import MartletBrokerCore
+import MartletCryptography
 import MartletHTTPServer
 import MartletMetadata
 import MartletRegistryService
@@ -13,6 +14,7 @@ struct Caller: Sendable {
     let identity: HTTPAuthenticator.Accepted
     let peer: SocketAddress
     let signer: TokenSigner
+    let sessionKey: SigningKey
     /// The cluster's metadata. It is not filtered by permissions, so only the addresses of brokers may go into a
     /// response.
     let image: ClusterImage

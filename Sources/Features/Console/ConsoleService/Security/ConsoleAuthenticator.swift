@@ -15,6 +15,7 @@ struct ConsoleAuthenticator {
     /// Nil unless it is configured.
     let singleSignOn: SingleSignOn?
     let logouts: LogoutManager
+    let sessionKeys: SessionKeyManager
     let view: ClusterView
     let loop: EventLoop
 
@@ -50,7 +51,8 @@ struct ConsoleAuthenticator {
     /// 3. The token's signature is still valid, but the user's fingerprint is another one, so the session ends.
     private func verifySession(_ token: String, signer: TokenSigner?) -> HTTPAuthenticator.Accepted? {
         guard let signer, let signed = signer.verify(token, for: .session, now: loop.wallTime),
-            let claims = UserClaims(encoded: signed.content)
+            let claims = UserClaims(encoded: signed.content),
+            sessionKeys.isGenuine(token, claims: claims, expiryMs: signed.expiryMs)
         else { return nil }
         let session = claims.session(until: signed.expiryMs)
         guard !logouts.hasEnded(session, of: claims.login.principal) else { return nil }

@@ -13,6 +13,8 @@ struct UserClaims {
     var peer: SocketAddress?
     /// The id of a session; nil in all other tokens.
     var sessionID: ConsoleSession.ID?
+    /// Covers the other claims of a session, and its expiry; nil in all other tokens.
+    var signature: SessionSignature?
 
     /// The session of a token with these claims. Earlier versions wrote no id, so only the expiry tells theirs apart.
     func session(until expiryMs: Int64) -> ConsoleSession {
@@ -28,6 +30,7 @@ struct UserClaims {
             "nonce": sessionID.map { .integer($0.nonce) },
             "host": peer.map { .string($0.hostText) },
             "port": peer.map { .integer($0.port) },
+            "signature": signature.map { .string($0.text) },
         ]).serialized
     }
 }
@@ -40,6 +43,7 @@ extension UserClaims {
         guard let user = principals.first, principals.count == names.count else { return nil }
         login = Login(user, groups: Array(principals.dropFirst()), mechanism: nil)
         sealedFingerprint = json["password"]?.stringValue
+        signature = json["signature"]?.stringValue.flatMap(SessionSignature.init(text:))
         if let begunMs = json["begun"]?.integerValue, let nonce = json["nonce"]?.integerValue {
             sessionID = ConsoleSession.ID(begunMs: Int64(begunMs), nonce: Int64(nonce))
         }

@@ -56,7 +56,7 @@ extension ConsoleAPIService {
             // The cookie stays, so that a forged callback cannot end the login that the user has begun.
             case .failure(let problem): responder.respond(problem.response)
             case .success(let identity):
-                createSecretIfMissing { [self] in
+                prepareKeys(opensSession: true) { [self] in
                     var response = openSession(of: identity, for: request.http)
                     cookie.set(nil, in: &response)
                     responder.respond(response)
@@ -68,7 +68,9 @@ extension ConsoleAPIService {
     private func openSession(of identity: HTTPAuthenticator.Accepted, for request: HTTPRequest) -> HTTPResponse {
         do throws(Problem) {
             guard let signer else { throw Problem.metadataUnavailable }
-            let session = try SessionEndpoints.issueToken(for: identity, signer: signer, now: shard.loop.wallTime)
+            let key = try currentAuthenticator().sessionKeys.key
+            let session = try SessionEndpoints.issueToken(
+                for: identity, signer: signer, key: key, now: shard.loop.wallTime)
             var response = HTTPResponse.noContent
             SessionCookie(of: request, clusterID: shard.view.clusterID).set(session.token, in: &response)
             return response
