@@ -95,7 +95,7 @@ package struct ClusterState: Sendable {
     /// The ACLs and limits that a mirror has brought. They end when its source drops them, unless they are set here too.
     package var mirrored: Set<MirroredRule> = []
     /// The files that have set ACLs and limits; nil if the cluster does not remember them.
-    package var owners: [MirroredRule: String]?
+    package var owners: [MirroredRule: [String]]?
     /// False if the caller may not read the settings of `authorizer`, which then has their defaults.
     package var knowsAuthorizerSettings = true
     /// False while the brokers only observe what the ACLs would refuse.

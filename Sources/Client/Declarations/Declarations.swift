@@ -6,6 +6,8 @@ import MartletRegistryProtocol
 package struct Declarations: Equatable, Sendable {
     /// The name under which the cluster remembers the ACLs and limits that this file has set; nil if it has none.
     package var owner: String?
+    /// The names that this file may have had before: its paths before a move, or before it got a name.
+    package var formerOwners: Set<String> = []
     package var clusterSettings: ClusterSettingsDeclaration?
     /// They include the two topics of each queue.
     package var topics: [TopicDeclaration] = []

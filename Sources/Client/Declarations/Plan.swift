@@ -24,7 +24,8 @@ package struct Plan: Equatable, Sendable {
 
     /// In the order in which they are to be made.
     package internal(set) var changes: [Change] = []
-    /// Requests that set declared ACLs and limits again, only so that the cluster learns whose they are. They are no drift.
+    /// Requests that only tell the cluster whose ACLs and limits are. They set declared ones again, and give up those that the
+    /// file has dropped while another file has them. They are no drift.
     package internal(set) var claims: [Change] = []
     package internal(set) var leftovers: [Leftover] = []
     /// If there is one, no change may be made.

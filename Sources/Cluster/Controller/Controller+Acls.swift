@@ -28,8 +28,9 @@ extension Controller {
             return result
         }
         result.records = added.sorted().map { .acl(AclRecord($0)) }
+        let formerOwners = Set(request.formerOwners)
         result.records += added.union(present).sorted().flatMap { rule in
-            adopt(.acl(rule)) + assign(.acl(rule), toOwner: request.owner)
+            adopt(.acl(rule)) + assign(.acl(rule), toOwner: request.owner, replacing: formerOwners)
         }
         return result
     }
@@ -54,6 +55,8 @@ extension Controller {
     public func deleteAcls(_ request: DeleteAclsRequest) -> ControllerResult<DeleteAclsResponse> {
         var response = DeleteAclsResponse()
         var removed = [AclBinding]()
+        var released = Set<AclBinding>()
+        let formerOwners = Set(request.formerOwners)
         var search = AclSearch(image.acls)
         var candidatesLeft = 4 * image.acls.count + 200_000
         response.filterResults = request.filters.map { filter in
@@ -66,17 +69,20 @@ extension Controller {
             }
             let candidates = search.candidates(for: filter)
             candidatesLeft -= candidates.count
-            let rules = candidates.filter(filter.matches(candidate:))
-            guard removed.count + rules.count <= Controller.maximumAclsPerRequest else {
+            let matches = candidates.filter(filter.matches(candidate:))
+            guard removed.count + released.count + matches.count <= Controller.maximumAclsPerRequest else {
                 return .init(.tooManyAcls(.invalidRequest))
             }
+            released.formUnion(matches.filter { outlasts(.acl($0), owners: formerOwners) })
+            let rules = matches.filter { !released.contains($0) }
             removed += rules
             var row = DeleteAclsResponse.DeleteAclsFilterResult(nil)
             row.matchingAcls = rules.sorted().map { .init($0) }
             return row
         }
-        return ControllerResult(
-            records: Set(removed).sorted().map { .acl(AclRecord($0, isRemoval: true)) }, reply: response)
+        var records = Set(removed).sorted().map { MetadataRecord.acl(AclRecord($0, isRemoval: true)) }
+        records += released.sorted().flatMap { release(.acl($0), from: formerOwners) }
+        return ControllerResult(records: records, reply: response)
     }
 }
 

@@ -18,6 +18,7 @@ extension Controller {
         var result = ControllerResult(reply: AlterClientQuotasResponse())
         let entries = request.entries.map { (entry: $0, entity: try? self.entity($0.entity)) }
         let counts = Dictionary(entries.compactMap(\.entity).map { ($0, 1) }, uniquingKeysWith: +)
+        let formerOwners = Set(request.formerOwners)
         var handled: Set<ClientQuotaEntity> = []
         for (entry, entity) in entries {
             if let entity, !handled.insert(entity).inserted { continue }
@@ -34,7 +35,7 @@ extension Controller {
                     throw ControllerError(.invalidRequest, "The request names this entity more than once")
                 }
                 if let refusal = ControllerError(invalidOwner: request.owner) { throw refusal }
-                result.records += try quotas(of: entry, owner: request.owner)
+                result.records += try quotas(of: entry, owner: request.owner, formerOwners: formerOwners)
             } catch {
                 row.errorCode = error.code
                 row.errorMessage = error.message
@@ -45,9 +46,9 @@ extension Controller {
         return result
     }
 
-    private func quotas(of entry: AlterClientQuotasRequest.EntryData, owner: String) throws(ControllerError)
-        -> [MetadataRecord]
-    {
+    private func quotas(
+        of entry: AlterClientQuotasRequest.EntryData, owner: String, formerOwners: Set<String>
+    ) throws(ControllerError) -> [MetadataRecord] {
         let entity = try entity(entry.entity)
         let present = image.quotas(of: entity)
         var records: [MetadataRecord] = []
@@ -58,8 +59,13 @@ extension Controller {
             }
             let value = operation.remove ? nil : operation.value
             try check(operation.key, value, of: entity)
-            records += adopt(.quota(entity, key: operation.key))
-            if value != nil { records += assign(.quota(entity, key: operation.key), toOwner: owner) }
+            let rule = MirroredRule.quota(entity, key: operation.key)
+            if value == nil, outlasts(rule, owners: formerOwners) {
+                records += release(rule, from: formerOwners)
+                continue
+            }
+            records += adopt(rule)
+            if value != nil { records += assign(rule, toOwner: owner, replacing: formerOwners) }
             guard present[operation.key] != value else { continue }
             records.append(
                 .clientQuota(ClientQuotaRecord(entity: entity, key: operation.key, value: value)))

@@ -2,14 +2,29 @@ import MartletKafkaProtocol
 import MartletMetadata
 
 extension Controller {
-    /// Gives a rule to the file of declarations that sets it. A rule that is set in any other way belongs to no file from then on.
+    /// Adds the file of declarations that sets a rule to its owners. A rule that is set in any other way belongs to no file from then on.
     ///
-    /// - Parameter named: the owner in the request; empty if it has none.
-    func assign(_ rule: MirroredRule, toOwner named: String) -> [MetadataRecord] {
+    /// - Parameters:
+    ///   - owner: empty if the request names none.
+    ///   - former: the earlier names of that file.
+    func assign(_ rule: MirroredRule, toOwner owner: String, replacing former: Set<String>) -> [MetadataRecord] {
         guard image.formatLevel.hasRuleOwners else { return [] }
-        let owner = named.isEmpty ? nil : named
-        guard owner != image.owner(of: rule) else { return [] }
-        return [.ruleOwner(RuleOwnerRecord(rule: rule, owner: owner))]
+        let present = image.owners(of: rule)
+        guard !owner.isEmpty else { return release(rule, from: Set(present)) }
+        let released = release(rule, from: former.subtracting([owner]))
+        if present.contains(owner) { return released }
+        return released + [.ruleOwner(RuleOwnerRecord(rule: rule, owner: owner))]
+    }
+
+    /// Whether a rule stays although these files give it up, because another file has it too. A removal that names no file always removes.
+    func outlasts(_ rule: MirroredRule, owners former: Set<String>) -> Bool {
+        !former.isEmpty && !former.isSuperset(of: image.owners(of: rule))
+    }
+
+    func release(_ rule: MirroredRule, from former: Set<String>) -> [MetadataRecord] {
+        image.owners(of: rule).filter(former.contains).map { owner in
+            .ruleOwner(RuleOwnerRecord(rule: rule, owner: owner, isRemoval: true))
+        }
     }
 }
 

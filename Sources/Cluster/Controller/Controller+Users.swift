@@ -35,20 +35,31 @@ extension Controller {
         let ownLogin = image.isShared ? BrokerLogin(configuration) : nil
         var records: [AccountRecord] = []
         var deletedUsers: Set<Principal> = []
+        var acls = image.acls
+        var aclRecords: [AclRecord] = []
         var response = AlterUserScramCredentialsResponse()
         for (user, outcome) in outcomes.sorted(by: { $0.key < $1.key }) {
             do throws(ControllerError) {
                 let change = try outcome.get()
                 try ownLogin?.check(change)
+                var revocations: [AclRecord] = []
+                if change.deletesUser, request.revokesGrants {
+                    revocations = try revokeGrants(of: .user(user.text), in: &acls)
+                }
+                aclRecords += revocations
                 records += change.records
                 if change.deletesUser { deletedUsers.insert(.user(user.text)) }
-                response.results.append(.init(nil) { $0.user = user.text })
+                var row = AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult(nil)
+                row.user = user.text
+                row.changesOfAcls = revocations.map(\.changeText)
+                response.results.append(row)
             } catch {
                 response.results.append(.init(error) { $0.user = user.text })
             }
         }
         records += removeTokens(of: deletedUsers)
-        return ControllerResult(records: withSecret(records, using: &random), reply: response)
+        let all = aclRecords.map(MetadataRecord.acl) + withSecret(records, using: &random)
+        return ControllerResult(records: all, reply: response)
     }
 
     /// A token ends with its owner. It also ends with the user who has requested it for another, and so knows its HMAC.

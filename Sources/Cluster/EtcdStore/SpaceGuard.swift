@@ -65,7 +65,7 @@ extension MetadataRecord {
         case .remote(.pointers(let changes)): changes.count == 1
         case .remote(.state(.disabled)): true
         case .formatLevel, .settingAuthor, .removal: false
-        case .ruleOwner(let record): record.owner == nil
+        case .ruleOwner(let record): record.isRemoval
         case .topic, .configuration, .featureLevel, .producerIds, .clientQuota, .account, .mirror, .remote: false
         }
     }

@@ -146,7 +146,7 @@ public struct ClusterDelta: Sendable {
             if record.isRemoval { image.ruleOwners[.acl(record.rule)] = nil }
             aclsChanged = true
         case .ruleOwner(let record):
-            image.ruleOwners[record.rule] = record.owner
+            image.applyOwner(record)
             ruleOwnersChanged = true
         case .configuration(let record): apply(record)
         case .settingAuthor(let record): apply(record)

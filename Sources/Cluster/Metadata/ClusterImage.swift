@@ -54,7 +54,7 @@ public struct ClusterImage: Sendable, Equatable {
     var settingAuthors: PersistentMap<Name, [String: SettingAuthor]> = [:]
     /// The quotas of clients, by Kafka's names of the quotas.
     public internal(set) var clientQuotas: PersistentMap<ClientQuotaEntity, [String: Double]> = [:]
-    var ruleOwners: PersistentMap<MirroredRule, String> = [:]
+    var ruleOwners: PersistentMap<MirroredRule, [String]> = [:]
     /// The finalized level of each of Kafka's features.
     public internal(set) var features: [String: Int16] = [:]
     /// Which of Martlet's own formats may be written.

@@ -1,18 +1,21 @@
 import MartletBytes
 import MartletCollections
 
-/// Says which file of declarations has set an ACL or a quota's limit, so that `martlet apply --prune` can remove it when the file
-/// no longer mentions it. The owner is forgotten with its rule.
+/// Says that a file of declarations has set an ACL or a quota's limit, or has given it up. `martlet apply --prune` removes a rule when
+/// the last of its owners no longer mentions it. The owners are forgotten with their rule.
 public struct RuleOwnerRecord: Sendable, Equatable {
     public static let maximumOwnerBytes = 1_024
+    /// Beyond that, a rule forgets its oldest owner.
+    public static let maximumOwners = 256
 
     public var rule: MirroredRule
-    /// nil if the rule belongs to no file.
-    public var owner: String?
+    public var owner: String
+    public var isRemoval: Bool
 
-    public init(rule: MirroredRule, owner: String?) {
+    public init(rule: MirroredRule, owner: String, isRemoval: Bool = false) {
         self.rule = rule
         self.owner = owner
+        self.isRemoval = isRemoval
     }
 }
 
@@ -22,24 +25,34 @@ extension FormatLevel {
 }
 
 extension ClusterImage {
-    /// The file of declarations that has last set the rule; nil if somebody else has.
-    public func owner(of rule: MirroredRule) -> String? { ruleOwners[rule] }
+    /// The files of declarations that have set the rule, the oldest first.
+    public func owners(of rule: MirroredRule) -> [String] { ruleOwners[rule] ?? [] }
+
+    mutating func applyOwner(_ record: RuleOwnerRecord) {
+        var files = owners(of: record.rule).filter { $0 != record.owner }
+        if !record.isRemoval { files.append(record.owner) }
+        ruleOwners[record.rule] = files.isEmpty ? nil : Array(files.suffix(RuleOwnerRecord.maximumOwners))
+    }
 
     var ruleOwnerRecords: [MetadataRecord] {
-        let owned = ruleOwners.map { (order: $0.key.encoded, record: RuleOwnerRecord(rule: $0.key, owner: $0.value)) }
-        return owned.sorted { $0.order.lexicographicallyPrecedes($1.order) }.map { .ruleOwner($0.record) }
+        let rules = ruleOwners.map { (order: $0.key.encoded, rule: $0.key) }
+        let sorted = rules.sorted { $0.order.lexicographicallyPrecedes($1.order) }.map(\.rule)
+        return sorted.flatMap { rule in
+            owners(of: rule).map { MetadataRecord.ruleOwner(RuleOwnerRecord(rule: rule, owner: $0)) }
+        }
     }
 }
 
 extension RuleOwnerRecord {
     func encode(into writer: inout ByteWriter) {
         rule.encode(into: &writer)
-        writer.writeField(owner ?? "")
+        writer.writeField(owner)
+        writer.write(isRemoval)
     }
 
     init(from cursor: inout ByteCursor) throws(DecodeError) {
         rule = try MirroredRule(from: &cursor)
-        let text: String = try cursor.field()
-        owner = text.isEmpty ? nil : text
+        owner = try cursor.field()
+        isRemoval = try cursor.bool()
     }
 }

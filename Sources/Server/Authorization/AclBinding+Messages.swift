@@ -62,7 +62,7 @@ extension DescribeAclsResponse {
             var entry = AclDescription()
             (entry.principal, entry.host, entry.operation, entry.permissionType) = rule.entryFields
             entry.origins = image?.mirrors.origins(of: .acl(rule)) ?? ""
-            entry.owner = image?.owner(of: .acl(rule)) ?? ""
+            entry.owners = image?.owners(of: .acl(rule)) ?? []
             resources[resources.count - 1].acls.append(entry)
         }
     }
@@ -74,9 +74,9 @@ extension DescribeAclsResponse {
     public var rulesWithOrigins: [(rule: AclBinding, origins: String)] { entries.map { ($0.rule, $0.entry.origins) } }
 
     /// The files of declarations that have set rules, if the origins were requested.
-    package var owners: [MirroredRule: String] {
-        var owners: [MirroredRule: String] = [:]
-        for (rule, entry) in entries where !entry.owner.isEmpty { owners[.acl(rule)] = entry.owner }
+    package var owners: [MirroredRule: [String]] {
+        var owners: [MirroredRule: [String]] = [:]
+        for (rule, entry) in entries where !entry.owners.isEmpty { owners[.acl(rule)] = entry.owners }
         return owners
     }
 

@@ -402,6 +402,31 @@ def test_pruning_removes_what_a_file_has_set_and_no_longer_names(make_broker, tm
     assert [word for word in ("former", "export", "neighbour", "manual") if word in listed()] == ["neighbour", "manual"]
 
 
+@pytest.mark.martlet
+def test_a_rule_stays_until_the_last_file_drops_it(make_broker, tmp_path):
+    broker = make_broker(settings=AUTHORIZER | {"super.users": "User:ANONYMOUS"}).start()
+    both = """
+        acls: [{principal: shop, role: read, topics: [orders]}]
+        quotas: [{clientId: export, limits: {consumer_byte_rate: 5}}]\n"""
+
+    def apply_file(path, text, *options):
+        (tmp_path / path).parent.mkdir(exist_ok=True)
+        (tmp_path / path).write_text(text)
+        return martlet("apply", tmp_path / path, "--prune", *options, broker=broker, status=0)
+
+    apply_file("first/access.yaml", both)
+    apply_file("second/access.yaml", both)
+    dropped = apply_file("second/access.yaml", "topics: []\n")
+    assert dropped.stdout == UNCHANGED
+    assert dropped.stderr.count(f"declared by {tmp_path}/first/access.yaml") == 2
+    apply_file("first/access.yaml", both, "--check")
+
+    # Its former path does not keep the rules of a file that has moved.
+    (tmp_path / "first/access.yaml").unlink()
+    apply_file("first/moved.yaml", both)
+    assert apply_file("first/moved.yaml", "topics: []\n").stdout.endswith("made 2 changes\n")
+
+
 def test_a_dry_run_foresees_that_a_subnet_needs_a_feature_level(access):
     text = "acls: [{principal: shop, role: reader, topics: [orders], host: 10.0.0.0/8}]\n"
     assert "needs the feature metadata.version 4.4" in access.apply(text, "--dry-run", status=1).stderr

@@ -18,6 +18,7 @@ from testkit.waiting import wait_until
 pytestmark = pytest.mark.martlet
 TOPIC_AUTHORIZATION_FAILED = 29
 GROUP_AUTHORIZATION_FAILED = 30
+CLUSTER_AUTHORIZATION_FAILED = 31
 
 
 @pytest.fixture
@@ -67,6 +68,40 @@ def test_a_role_is_granted_explained_kept_and_revoked(broker):
         assert (done.returncode, done.stdout.splitlines()[1]) == (status, f"  because: {reason}")
     assert [run(broker, "acl revoke alice reader 'orders.*'").returncode for _ in range(2)] == [0, 1]
     assert run(broker, read, user="alice").returncode == 1
+
+
+def test_the_next_user_of_a_name_inherits_no_grant(broker):
+    def create_again():
+        broker.add_users("alice", client=broker.client())
+        return run(broker, "topic describe orders.eu", user="alice").returncode
+
+    call(broker, "acl grant alice describe 'orders.*'")
+    call(broker, "acl deny alice describe orders.cards")
+    call(broker, "user delete alice --keep-acls")
+    assert create_again() == 0
+    removed = "removed ACL: allow User:alice to describe topic orders.*"
+    assert call(broker, "user delete alice") == f"deleted the user alice\n{removed}\n"
+    assert create_again() == 1
+    assert "orders.cards" in call(broker, "acl list alice")
+
+
+def test_settings_that_decide_whom_a_broker_trusts_need_alter(broker):
+    def error_code(name, value, resource="1"):
+        row = {"resourceType": 4, "resourceName": resource, "configs": [{"name": name, "value": value}]}
+        (response,) = Peer(broker).call("IncrementalAlterConfigs", 1, resources=[row], validateOnly=True)["responses"]
+        return response["errorCode"]
+
+    changes = [
+        ("martlet.metadata.store", "no address"),
+        ("martlet.metadata.recover", "true"),
+        ("martlet.authorizer.mode", "observe", ""),
+        ("listener.name.ssl.ssl.truststore.location", str(broker.authority.chain_file)),
+    ]
+    call(broker, "acl grant ANONYMOUS alter-configs --cluster")
+    assert error_code("max.connections", "5000") == 0
+    assert {error_code(*change) for change in changes} == {CLUSTER_AUTHORIZATION_FAILED}
+    call(broker, "acl grant ANONYMOUS alter --cluster")
+    assert CLUSTER_AUTHORIZATION_FAILED not in {error_code(*change) for change in changes}
 
 
 def test_a_denial_of_any_group_wins(broker):

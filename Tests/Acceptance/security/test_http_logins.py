@@ -1,5 +1,7 @@
 """One login policy serves the console, the registry and the metrics, and a session ends with its credential."""
 
+import base64
+import hmac
 import http.client
 import json
 import re
@@ -163,7 +165,35 @@ def test_a_token_whose_groups_were_left_out_is_refused_on_every_port(api, claims
     assert sasl.Peer(api.broker).bearer(KEY.token(sub="admin")).is_served()
 
 
-# The end of a session
+# Sessions
+
+
+def test_a_copy_of_the_metadata_opens_no_session(api):
+    def tag(secret, signed):
+        return hmac.digest(hmac.digest(secret, b"Martlet HTTP API", "sha256"), b"session." + signed, "sha256")
+
+    genuine = base64.urlsafe_b64decode(log_in(api, "nobody").removeprefix("session.") + "==")
+    expiry, claims = genuine[32:40], json.loads(genuine[40:])
+    stored = b"".join(path.read_bytes() for path in (api.broker.data / "metadata").iterdir()).rstrip(b"\0")
+    candidates = (stored[start : start + 32] for start in range(len(stored)))
+    secret = next(each for each in candidates if tag(each, genuine[32:]) == genuine[:32])
+
+    def status(claims):
+        signed = expiry + json.dumps(claims).encode()
+        return refusal(api.bearer("session." + sasl.url_text(tag(secret, signed) + signed)).get, "/session")
+
+    assert status(claims) is None
+    admin = {"principals": ["User:admin"]}
+    assert status(admin) == status(admin | {"signature": claims.get("signature")}) == 401
+
+
+def test_a_deleted_user_loses_its_grants_unless_they_are_to_be_kept(api):
+    admin = api.basic("admin")
+    admin.post("/acls", principal="User:leaver", permission="allow", operation="read", type="topic", pattern="t")
+    for query, count in ({"keepAcls": "true"}, 1), ({}, 0):
+        admin.call("PUT", "/users/leaver", password=PASSWORD)
+        admin.delete("/users/leaver", **query)
+        assert len(admin.items("/acls", filter="leaver")) == count
 
 
 def test_a_logout_ends_its_session_and_no_other(api):

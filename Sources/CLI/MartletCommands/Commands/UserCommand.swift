@@ -89,7 +89,7 @@ struct UserDeleteCommand: ParsableCommand {
         CommandConfiguration(
             commandName: "delete", abstract: "Delete a user",
             discussion: """
-                The user's connections are closed, and its delegation tokens end. Its ACLs stay. \
+                The user's connections are closed, and its delegation tokens end. Its grants are removed and printed; its denials stay. \
                 Before it deletes the user that it logs in as, the command asks, or needs --yes.
                 """,
             examples: [Example("ends her access", "martlet user delete alice")])
@@ -97,6 +97,8 @@ struct UserDeleteCommand: ParsableCommand {
 
     @Argument(help: "The name of the user.")
     var user: String
+    @Flag(help: "Keep the grants, because the name logs in by other means too, or is to be created again.")
+    var keepAcls = false
     @OptionGroup var confirmation: ConfirmationOptions
     @OptionGroup var output: OutputOptions
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
@@ -114,9 +116,11 @@ struct UserDeleteCommand: ParsableCommand {
     func run() throws {
         try confirmOwnDeletion()
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.users.delete(user, completion: $0) }) {
+            session.call({ session.admin.users.delete(user, keepingAcls: keepAcls, completion: $0) }) { changesOfAcls in
+                let lines = ["deleted the user \(user)"] + changesOfAcls
+                let text = lines.map { "\($0.printable)\n" }.joined()
                 session.write(
-                    output.choose("deleted the user \(user.printable)\n", result: "deleted", ["user": .string(user)]))
+                    output.choose(text, result: "deleted", ["user": .string(user), "acls": .strings(changesOfAcls)]))
                 session.finish()
             }
         }

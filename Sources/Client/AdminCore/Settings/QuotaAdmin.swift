@@ -21,8 +21,8 @@ public struct DescribedQuotas: Sendable, Equatable {
     public let values: [String: Double]
     /// By key: the clusters that a mirrored quota has come through, if they were requested.
     package var origins: [String: String] = [:]
-    /// By key: the file of declarations that has set a quota. They come with the origins.
-    package var owners: [String: String] = [:]
+    /// By key: the files of declarations that have set a quota. They come with the origins.
+    package var owners: [String: [String]] = [:]
 }
 
 /// Reads and changes the quotas of clients.
@@ -75,10 +75,12 @@ public struct QuotaAdmin {
         alter(of: entity, changes, owner: nil, validateOnly: validateOnly, completion: completion)
     }
 
-    /// - Parameter owner: the file of declarations that has these quotas. Apache Kafka ignores it.
+    /// - Parameters:
+    ///   - owner: the file of declarations that has these quotas. Apache Kafka ignores it.
+    ///   - formerOwners: the files that no longer have them. With them, a removal leaves a quota that another file has.
     package func alter(
-        of entity: QuotaEntity, _ changes: [(key: String, value: Double?)], owner: String?, validateOnly: Bool,
-        completion: @escaping AdminCompletion<Void>
+        of entity: QuotaEntity, _ changes: [(key: String, value: Double?)], owner: String?,
+        formerOwners: [String] = [], validateOnly: Bool, completion: @escaping AdminCompletion<Void>
     ) {
         var entry = AlterClientQuotasRequest.EntryData()
         entry.entity = entity.map { kind, name in
@@ -98,6 +100,7 @@ public struct QuotaAdmin {
         request.entries = [entry]
         request.validateOnly = validateOnly
         request.owner = owner ?? ""
+        request.formerOwners = formerOwners
         client.change(
             request, subject: "the quotas", doing: "changing quotas",
             outcome: { $0.entries.first.map { ChangeResult($0.errorCode, $0.errorMessage) } }, completion: completion)
@@ -121,7 +124,7 @@ extension DescribedQuotas {
         }
         self.entity = entity
         values = Dictionary(entry.values.map { ($0.key, $0.value) }, uniquingKeysWith: { first, _ in first })
-        for row in entry.values where !row.owner.isEmpty { owners[row.key] = row.owner }
+        for row in entry.values where !row.owners.isEmpty { owners[row.key] = row.owners }
         for row in entry.values where !row.origins.isEmpty { origins[row.key] = row.origins }
     }
 }

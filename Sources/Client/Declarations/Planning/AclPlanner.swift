@@ -58,7 +58,11 @@ struct AclPlanner {
     private func addUndeclaredRules(
         of declarations: Declarations, besides declared: Set<AclBinding>, to plan: inout Plan
     ) {
-        let pruned = prunes ? prunedPrincipals(of: declarations) : [:]
+        var pruned = prunes ? prunedPrincipals(of: declarations) : [:]
+        // The next user of that name must not inherit the grants.
+        for user in declarations.users where user.presence == .absent && cluster.users[user.name] != nil {
+            pruned[.user(user.name.text)] = user.line
+        }
         let principals = declarations.acls.flatMap(\.rules).map(\.principal)
         let named = Set(principals + declarations.users.map { Principal.user($0.name.text) })
         let own = ownership.ownAcls
@@ -67,11 +71,17 @@ struct AclPlanner {
             let lineOfOwner = prunes && own.contains(rule) ? Ownership.lineOfFile : nil
             let line = pruned[rule.principal] ?? lineOfOwner
             // A file that has lost its end must not open what a denial has closed.
-            if let line, rule.permission == .allow, rule.principal != cluster.caller {
-                plan.changes.append(Change(action: .removeRule(rule), line: line))
-            } else {
+            guard let line, rule.permission == .allow, rule.principal != cluster.caller else {
                 plan.leftovers.append(.rule(rule))
+                continue
             }
+            let removal = Change(action: .removeRule(rule), line: line)
+            guard let warning = ownership.warning(ifShared: .acl(rule), called: rule.text, line: line) else {
+                plan.changes.append(removal)
+                continue
+            }
+            plan.warnings.append(warning)
+            if own.contains(rule), cluster.mayAlterCluster { plan.claims.append(removal) }
         }
     }
 

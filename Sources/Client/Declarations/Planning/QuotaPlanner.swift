@@ -40,8 +40,26 @@ struct QuotaPlanner {
             plan.leftovers += own.map { .limit(entity, name: $0.key, value: $0.value) }
             return
         }
-        let edits = own.map { Edit(name: $0.key, old: $0.value, new: nil) }
+        var edits: [Edit<Double>] = []
+        for (name, value) in own {
+            edits += prune(name, value: value, of: entity, line: Ownership.lineOfFile, in: &plan)
+        }
+        guard !edits.isEmpty else { return }
         plan.changes.append(Change(action: .alterQuota(entity, edits), line: Ownership.lineOfFile))
+    }
+
+    /// Returns the removal of a limit. If another file has it too, this file only gives it up, and the result is empty.
+    private func prune(
+        _ name: String, value: Double, of entity: ClientQuotaEntity, line: Int, in plan: inout Plan
+    ) -> [Edit<Double>] {
+        let rule = MirroredRule.quota(entity, key: name)
+        let removal = Edit(name: name, old: value, new: nil)
+        let parts = entity.parts.map { "\($0.kind.name) \($0.name?.text ?? "(default)")" }
+        let text = "\(name) of \(parts.joined(separator: ", "))"
+        guard let warning = ownership.warning(ifShared: rule, called: text, line: line) else { return [removal] }
+        plan.warnings.append(warning)
+        if ownership.isOwn(rule) { plan.claims.append(Change(action: .alterQuota(entity, [removal]), line: line)) }
+        return []
     }
 
     /// A quota of a declared user that the file leaves out counts as declared without limits.
@@ -68,8 +86,12 @@ struct QuotaPlanner {
             if existing[name] == wanted[name], !isMirrored {
                 guard ownership.needsClaim(.quota(entity, key: name)) else { continue }
                 claims.append(Edit(name: name, old: existing[name], new: wanted[name]))
-            } else if let old = existing[name], wanted[name] == nil, !isAbsent, !prunes {
-                plan.leftovers.append(.limit(entity, name: name, value: old))
+            } else if let old = existing[name], wanted[name] == nil, !isAbsent {
+                if prunes {
+                    edits += prune(name, value: old, of: entity, line: declared.line, in: &plan)
+                } else {
+                    plan.leftovers.append(.limit(entity, name: name, value: old))
+                }
             } else {
                 edits.append(Edit(name: name, old: existing[name], new: wanted[name]))
             }

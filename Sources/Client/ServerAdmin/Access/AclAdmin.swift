@@ -39,10 +39,15 @@ public struct AclAdmin {
         create(rules, owner: nil, completion: completion)
     }
 
-    /// - Parameter owner: the file of declarations that has these rules. Apache Kafka ignores it.
-    package func create(_ rules: [AclBinding], owner: String?, completion: @escaping AdminCompletion<Void>) {
+    /// - Parameters:
+    ///   - owner: the file of declarations that has these rules. Apache Kafka ignores it.
+    ///   - formerOwners: the files that no longer have them.
+    package func create(
+        _ rules: [AclBinding], owner: String?, formerOwners: [String] = [], completion: @escaping AdminCompletion<Void>
+    ) {
         var request = CreateAclsRequest()
         request.owner = owner ?? ""
+        request.formerOwners = formerOwners
         request.creations = rules.map { .init($0) }
         client.change(request, subject: "the ACLs", doing: "adding ACLs") { response in
             let rows = response.results.map { ChangeResult($0.errorCode, $0.errorMessage) }
@@ -99,12 +104,21 @@ public struct AclAdmin {
         }
     }
 
+    /// Removes a rule, unless a file of declarations other than these has it.
+    package func release(_ rule: AclBinding, from owners: [String], completion: @escaping AdminCompletion<Void>) {
+        delete(matching: [.init(exactly: rule)], formerOwners: owners) { completion($0.map { _ in }) }
+    }
+
     /// Removes the rules that filters select, and gives their number for each filter.
+    ///
+    /// - Parameter formerOwners: the files of declarations that give the rules up. With them, a rule that another file has stays.
     package func delete(
-        matching filters: [DeleteAclsRequest.DeleteAclsFilter], completion: @escaping AdminCompletion<[Int]>
+        matching filters: [DeleteAclsRequest.DeleteAclsFilter], formerOwners: [String] = [],
+        completion: @escaping AdminCompletion<[Int]>
     ) {
         var request = DeleteAclsRequest()
         request.filters = filters
+        request.formerOwners = formerOwners
         var counts: [Int] = []
         client.change(request, subject: "the ACLs", doing: "removing ACLs") { response in
             counts = response.filterResults.map(\.matchingAcls.count)

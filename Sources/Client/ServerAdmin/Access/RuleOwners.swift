@@ -7,8 +7,8 @@ import MartletMetadata
 
 extension AclAdmin {
     /// The files of declarations that have set ACLs. It works only with brokers of Martlet, since it asks for those of subjects too.
-    package func owners(completion: @escaping AdminCompletion<[MirroredRule: String]>) {
-        let found = orFail(completion) { (ofKafkasTypes: [MirroredRule: String]) in
+    package func owners(completion: @escaping AdminCompletion<[MirroredRule: [String]]>) {
+        let found = orFail(completion) { (ofKafkasTypes: [MirroredRule: [String]]) in
             owners(of: .subject) { result in
                 completion(result.map { ofSubjects in ofKafkasTypes.merging(ofSubjects) { first, _ in first } })
             }
@@ -16,7 +16,7 @@ extension AclAdmin {
         owners(of: nil, completion: found)
     }
 
-    private func owners(of type: ResourceType?, completion: @escaping AdminCompletion<[MirroredRule: String]>) {
+    private func owners(of type: ResourceType?, completion: @escaping AdminCompletion<[MirroredRule: [String]]>) {
         var request = DescribeAclsRequest(allOf: type)
         request.asksForOrigins = true
         describe(request, at: .controller) { completion($0.map(\.owners)) }
@@ -25,11 +25,11 @@ extension AclAdmin {
 
 extension QuotaAdmin {
     /// The files of declarations that have set limits.
-    package func owners(completion: @escaping AdminCompletion<[MirroredRule: String]>) {
+    package func owners(completion: @escaping AdminCompletion<[MirroredRule: [String]]>) {
         let described = orFail(completion) { (all: [DescribedQuotas]) in
-            var owners: [MirroredRule: String] = [:]
+            var owners: [MirroredRule: [String]] = [:]
             for quotas in all {
-                for (key, owner) in quotas.owners { owners[.quota(ClientQuotaEntity(quotas.entity), key: key)] = owner }
+                for (key, files) in quotas.owners { owners[.quota(ClientQuotaEntity(quotas.entity), key: key)] = files }
             }
             completion(.success(owners))
         }

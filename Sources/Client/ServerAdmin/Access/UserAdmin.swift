@@ -87,10 +87,25 @@ public struct UserAdmin {
         change(user, by: CredentialChange.all(to: password), completion: completion)
     }
 
-    /// Deletes a user, with its sessions and delegation tokens. Fails with RESOURCE_NOT_FOUND if there is none.
-    public func delete(_ user: String, completion: @escaping (Result<Void, ClientError>) -> Void) {
+    /// Deletes a user, with its sessions, its delegation tokens and its grants. Fails with RESOURCE_NOT_FOUND if there is none.
+    ///
+    /// - Parameters:
+    ///   - keepingAcls: whether the grants stay. At Apache Kafka they always do.
+    ///   - completion: gets a line for each change of the ACLs.
+    public func delete(
+        _ user: String, keepingAcls: Bool, completion: @escaping (Result<[String], ClientError>) -> Void
+    ) {
         let found = orFail(completion) { (stored: DescribedUser) in
-            send(stored.mechanisms.map(CredentialChange.delete), of: user, stored: stored, completion: completion)
+            let deletions = stored.mechanisms.map(CredentialChange.delete)
+            var request = AlterUserScramCredentialsRequest(deletions, of: user, stored: stored)
+            request.revokesGrants = !keepingAcls
+            var changesOfAcls: [String] = []
+            client.change(request, subject: "the user \(user)", doing: "deleting the user \(user)") { response in
+                changesOfAcls = response.results.flatMap(\.changesOfAcls)
+                return response.results.first.map { ChangeResult($0.errorCode, $0.errorMessage) }
+            } completion: { result in
+                sendSingly(deletions, of: user, stored: stored, after: result) { completion($0.map { changesOfAcls }) }
+            }
         }
         find(user, completion: found)
     }
@@ -128,12 +143,20 @@ public struct UserAdmin {
         let request = AlterUserScramCredentialsRequest(changes, of: user, stored: stored)
         let what = request.upsertions.isEmpty ? "deleting the user \(user)" : "setting the password of \(user)"
         alter(user, request, doing: what) { result in
-            guard case .failure(let error) = result, error.code == .broker(.duplicateResource), changes.count > 1 else {
-                return completion(result)
-            }
-            client.changeEach(changes, completion: completion) { change, next in
-                send([change], of: user, stored: stored, completion: next)
-            }
+            sendSingly(changes, of: user, stored: stored, after: result, completion: completion)
+        }
+    }
+
+    /// Passes the result on, unless the broker has refused to make several changes at once.
+    private func sendSingly(
+        _ changes: [CredentialChange], of user: String, stored: DescribedUser?,
+        after result: Result<Void, ClientError>, completion: @escaping AdminCompletion<Void>
+    ) {
+        guard case .failure(let error) = result, error.code == .broker(.duplicateResource), changes.count > 1 else {
+            return completion(result)
+        }
+        client.changeEach(changes, completion: completion) { change, next in
+            send([change], of: user, stored: stored, completion: next)
         }
     }
 

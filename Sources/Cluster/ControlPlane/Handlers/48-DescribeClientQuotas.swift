@@ -28,7 +28,7 @@ enum DescribeClientQuotasHandler {
                     shown.value = value
                     if body.asksForOrigins {
                         shown.origins = context.image.mirrors.origins(of: .quota(quotas.entity, key: key)) ?? ""
-                        shown.owner = context.image.owner(of: .quota(quotas.entity, key: key)) ?? ""
+                        shown.owners = context.image.owners(of: .quota(quotas.entity, key: key))
                     }
                     return shown
                 }

@@ -11,7 +11,8 @@ enum AlterUserScramCredentialsHandler {
     static func handle(_ context: RequestContext) throws {
         let body = try context.decode(AlterUserScramCredentialsRequest.self, maximumElements: RequestLimits.users)
         if let denial = context.denial(of: .alter, on: .cluster) {
-            let users = Set(body.deletions.map { Name($0.name) } + body.upsertions.map { Name($0.name) })
+            let names = body.deletions.map(\.name) + body.upsertions.map(\.name) + body.retirements
+            let users = Set(names.map { Name($0) })
             var response = AlterUserScramCredentialsResponse()
             response.results = users.sorted().map { user in .init(denial) { $0.user = user.text } }
             return context.respond(response)

@@ -60,13 +60,14 @@ extension MetadataRecord {
 extension RuleOwnerRecord {
     /// nil for a new rule, which has a record of its own.
     fileprivate func auditText(over base: ClusterImage) -> String? {
+        let change = "the file \(owner) \(isRemoval ? "no longer declares" : "declares")"
         switch rule {
         case .acl(let acl):
             guard base.acls.contains(acl) else { return nil }
-            return assignment("the file", to: owner, of: "the rule: \(acl.text)")
+            return "\(change) the rule: \(acl.text)"
         case .quota(let entity, let key):
             guard base.quotas(of: entity)[key] != nil else { return nil }
-            return assignment("the file", to: owner, of: "\(key) of \(entity.auditText)")
+            return "\(change) \(key) of \(entity.auditText)"
         }
     }
 }

@@ -190,7 +190,7 @@ public struct DescribeAclsResponse: ThrottledResponse {
         public var operation: Int8 = 0
         public var permissionType: Int8 = 0
         public var origins: String = ""
-        public var owner: String = ""
+        public var owners: [String] = []
 
         public init() {}
 
@@ -200,14 +200,14 @@ public struct DescribeAclsResponse: ThrottledResponse {
             operation: Int8 = 0,
             permissionType: Int8 = 0,
             origins: String = "",
-            owner: String = "",
+            owners: [String] = [],
         ) {
             self.principal = principal
             self.host = host
             self.operation = operation
             self.permissionType = permissionType
             self.origins = origins
-            self.owner = owner
+            self.owners = owners
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -220,7 +220,7 @@ public struct DescribeAclsResponse: ThrottledResponse {
                 try cursor.taggedFields { (tag, field) throws(DecodeError) in
                     switch tag {
                     case 10000: origins = try field.string(compact: true)
-                    case 10001: owner = try field.string(compact: true)
+                    case 10001: owners = try field.array(compact: true)
                     default: return false
                     }
                     return true
@@ -236,16 +236,16 @@ public struct DescribeAclsResponse: ThrottledResponse {
             writer.write(permissionType)
             if compact {
                 let hasOrigins = !origins.isEmpty
-                let hasOwner = !owner.isEmpty
-                writer.writeTagCount(hasOrigins, hasOwner)
+                let hasOwners = !owners.isEmpty
+                writer.writeTagCount(hasOrigins, hasOwners)
                 if hasOrigins {
                     let start = writer.beginTaggedField(10000)
                     try writer.write(origins, compact: true)
                     writer.insertSize(at: start)
                 }
-                if hasOwner {
+                if hasOwners {
                     let start = writer.beginTaggedField(10001)
-                    try writer.write(owner, compact: true)
+                    try writer.writeArray(owners, compact: true)
                     writer.insertSize(at: start)
                 }
             }

@@ -13,15 +13,18 @@ public struct CreateAclsRequest: KafkaRequest {
 
     public var creations: [AclCreation] = []
     public var owner: String = ""
+    public var formerOwners: [String] = []
 
     public init() {}
 
     public init(
         creations: [AclCreation] = [],
         owner: String = "",
+        formerOwners: [String] = [],
     ) {
         self.creations = creations
         self.owner = owner
+        self.formerOwners = formerOwners
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -32,6 +35,7 @@ public struct CreateAclsRequest: KafkaRequest {
             try cursor.taggedFields { (tag, field) throws(DecodeError) in
                 switch tag {
                 case 10000: owner = try field.string(compact: true)
+                case 10001: formerOwners = try field.array(compact: true)
                 default: return false
                 }
                 return true
@@ -45,10 +49,16 @@ public struct CreateAclsRequest: KafkaRequest {
         try writer.writeArray(creations, compact: compact, version: version)
         if compact {
             let hasOwner = !owner.isEmpty
-            writer.writeTagCount(hasOwner)
+            let hasFormerOwners = !formerOwners.isEmpty
+            writer.writeTagCount(hasOwner, hasFormerOwners)
             if hasOwner {
                 let start = writer.beginTaggedField(10000)
                 try writer.write(owner, compact: true)
+                writer.insertSize(at: start)
+            }
+            if hasFormerOwners {
+                let start = writer.beginTaggedField(10001)
+                try writer.writeArray(formerOwners, compact: true)
                 writer.insertSize(at: start)
             }
         }

@@ -12,27 +12,46 @@ public struct DeleteAclsRequest: KafkaRequest {
     public static let flexibleVersions: Int16 = 2
 
     public var filters: [DeleteAclsFilter] = []
+    public var formerOwners: [String] = []
 
     public init() {}
 
     public init(
         filters: [DeleteAclsFilter] = [],
+        formerOwners: [String] = [],
     ) {
         self.filters = filters
+        self.formerOwners = formerOwners
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
         filters = try cursor.array(compact: compact, version: version)
-        if compact { try cursor.skipTaggedFields() }
+        if compact {
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: formerOwners = try field.array(compact: true)
+                default: return false
+                }
+                return true
+            }
+        }
     }
 
     public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
         guard Self.versions.contains(version) else { throw .unsupportedVersion }
         let compact = version >= 2
         try writer.writeArray(filters, compact: compact, version: version)
-        if compact { writer.writeUnsignedVarint(0) }
+        if compact {
+            let hasFormerOwners = !formerOwners.isEmpty
+            writer.writeTagCount(hasFormerOwners)
+            if hasFormerOwners {
+                let start = writer.beginTaggedField(10000)
+                try writer.writeArray(formerOwners, compact: true)
+                writer.insertSize(at: start)
+            }
+        }
     }
 
     public struct DeleteAclsFilter: KafkaStructure {

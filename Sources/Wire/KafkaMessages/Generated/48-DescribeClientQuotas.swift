@@ -210,7 +210,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
         public var key: String = ""
         public var value: Double = 0
         public var origins: String = ""
-        public var owner: String = ""
+        public var owners: [String] = []
 
         public init() {}
 
@@ -218,12 +218,12 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
             key: String = "",
             value: Double = 0,
             origins: String = "",
-            owner: String = "",
+            owners: [String] = [],
         ) {
             self.key = key
             self.value = value
             self.origins = origins
-            self.owner = owner
+            self.owners = owners
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -234,7 +234,7 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
                 try cursor.taggedFields { (tag, field) throws(DecodeError) in
                     switch tag {
                     case 10000: origins = try field.string(compact: true)
-                    case 10001: owner = try field.string(compact: true)
+                    case 10001: owners = try field.array(compact: true)
                     default: return false
                     }
                     return true
@@ -248,16 +248,16 @@ public struct DescribeClientQuotasResponse: ThrottledResponse {
             writer.write(value)
             if compact {
                 let hasOrigins = !origins.isEmpty
-                let hasOwner = !owner.isEmpty
-                writer.writeTagCount(hasOrigins, hasOwner)
+                let hasOwners = !owners.isEmpty
+                writer.writeTagCount(hasOrigins, hasOwners)
                 if hasOrigins {
                     let start = writer.beginTaggedField(10000)
                     try writer.write(origins, compact: true)
                     writer.insertSize(at: start)
                 }
-                if hasOwner {
+                if hasOwners {
                     let start = writer.beginTaggedField(10001)
-                    try writer.write(owner, compact: true)
+                    try writer.writeArray(owners, compact: true)
                     writer.insertSize(at: start)
                 }
             }

@@ -14,6 +14,7 @@ public struct AlterClientQuotasRequest: KafkaRequest {
     public var entries: [EntryData] = []
     public var validateOnly: Bool = false
     public var owner: String = ""
+    public var formerOwners: [String] = []
 
     public init() {}
 
@@ -21,10 +22,12 @@ public struct AlterClientQuotasRequest: KafkaRequest {
         entries: [EntryData] = [],
         validateOnly: Bool = false,
         owner: String = "",
+        formerOwners: [String] = [],
     ) {
         self.entries = entries
         self.validateOnly = validateOnly
         self.owner = owner
+        self.formerOwners = formerOwners
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -36,6 +39,7 @@ public struct AlterClientQuotasRequest: KafkaRequest {
             try cursor.taggedFields { (tag, field) throws(DecodeError) in
                 switch tag {
                 case 10000: owner = try field.string(compact: true)
+                case 10001: formerOwners = try field.array(compact: true)
                 default: return false
                 }
                 return true
@@ -50,10 +54,16 @@ public struct AlterClientQuotasRequest: KafkaRequest {
         writer.write(validateOnly)
         if compact {
             let hasOwner = !owner.isEmpty
-            writer.writeTagCount(hasOwner)
+            let hasFormerOwners = !formerOwners.isEmpty
+            writer.writeTagCount(hasOwner, hasFormerOwners)
             if hasOwner {
                 let start = writer.beginTaggedField(10000)
                 try writer.write(owner, compact: true)
+                writer.insertSize(at: start)
+            }
+            if hasFormerOwners {
+                let start = writer.beginTaggedField(10001)
+                try writer.writeArray(formerOwners, compact: true)
                 writer.insertSize(at: start)
             }
         }

@@ -16,6 +16,7 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
     public var changesSeveralMechanisms: Bool = false
     public var keepsPreviousPasswords: Bool = false
     public var retirements: [String] = []
+    public var revokesGrants: Bool = false
 
     public init() {}
 
@@ -25,12 +26,14 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
         changesSeveralMechanisms: Bool = false,
         keepsPreviousPasswords: Bool = false,
         retirements: [String] = [],
+        revokesGrants: Bool = false,
     ) {
         self.deletions = deletions
         self.upsertions = upsertions
         self.changesSeveralMechanisms = changesSeveralMechanisms
         self.keepsPreviousPasswords = keepsPreviousPasswords
         self.retirements = retirements
+        self.revokesGrants = revokesGrants
     }
 
     public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -42,6 +45,7 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
             case 10000: changesSeveralMechanisms = try field.bool()
             case 10001: keepsPreviousPasswords = try field.bool()
             case 10002: retirements = try field.array(compact: true)
+            case 10003: revokesGrants = try field.bool()
             default: return false
             }
             return true
@@ -55,7 +59,8 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
         let hasChangesSeveralMechanisms = changesSeveralMechanisms
         let hasKeepsPreviousPasswords = keepsPreviousPasswords
         let hasRetirements = !retirements.isEmpty
-        writer.writeTagCount(hasChangesSeveralMechanisms, hasKeepsPreviousPasswords, hasRetirements)
+        let hasRevokesGrants = revokesGrants
+        writer.writeTagCount(hasChangesSeveralMechanisms, hasKeepsPreviousPasswords, hasRetirements, hasRevokesGrants)
         if hasChangesSeveralMechanisms {
             let start = writer.beginTaggedField(10000)
             writer.write(changesSeveralMechanisms)
@@ -69,6 +74,11 @@ public struct AlterUserScramCredentialsRequest: KafkaRequest {
         if hasRetirements {
             let start = writer.beginTaggedField(10002)
             try writer.writeArray(retirements, compact: true)
+            writer.insertSize(at: start)
+        }
+        if hasRevokesGrants {
+            let start = writer.beginTaggedField(10003)
+            writer.write(revokesGrants)
             writer.insertSize(at: start)
         }
     }
@@ -187,6 +197,7 @@ public struct AlterUserScramCredentialsResponse: ThrottledResponse {
         public var user: String = ""
         public var errorCode: ErrorCode = .none
         public var errorMessage: String? = ""
+        public var changesOfAcls: [String] = []
 
         public init() {}
 
@@ -194,24 +205,38 @@ public struct AlterUserScramCredentialsResponse: ThrottledResponse {
             user: String = "",
             errorCode: ErrorCode = .none,
             errorMessage: String? = "",
+            changesOfAcls: [String] = [],
         ) {
             self.user = user
             self.errorCode = errorCode
             self.errorMessage = errorMessage
+            self.changesOfAcls = changesOfAcls
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             user = try cursor.string(compact: true)
             errorCode = ErrorCode(rawValue: try cursor.int16())
             errorMessage = try cursor.nullableString(compact: true)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: changesOfAcls = try field.array(compact: true)
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(user, compact: true)
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
-            writer.writeUnsignedVarint(0)
+            let hasChangesOfAcls = !changesOfAcls.isEmpty
+            writer.writeTagCount(hasChangesOfAcls)
+            if hasChangesOfAcls {
+                let start = writer.beginTaggedField(10000)
+                try writer.writeArray(changesOfAcls, compact: true)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { 5 }

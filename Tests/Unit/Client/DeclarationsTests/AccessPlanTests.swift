@@ -67,8 +67,8 @@ struct AccessPlanTests {
         let client = ClientQuotaEntity([.init(kind: .clientId, name: "export")])
         cluster.quotas[client] = ["producer_byte_rate": 1, "consumer_byte_rate": 2]
         cluster.owners = [
-            .acl(former): "/shop.yaml", .acl(denial): "/shop.yaml", .acl(ofOtherFile): "/other.yaml",
-            .quota(client, key: "producer_byte_rate"): "/shop.yaml",
+            .acl(former): ["/shop.yaml"], .acl(denial): ["/shop.yaml"], .acl(ofOtherFile): ["/other.yaml"],
+            .quota(client, key: "producer_byte_rate"): ["/shop.yaml"],
         ]
         #expect(plan(prunes: true) == Plan())
         declarations.owner = "/shop.yaml"
@@ -84,11 +84,42 @@ struct AccessPlanTests {
         declare(.present, declared)
         declarations.owner = "/new/shop.yaml"
         #expect(plan().claims.isEmpty)
-        cluster.owners = [.acl(declared): "/old/shop.yaml"]
+        cluster.owners = [.acl(declared): ["/old/shop.yaml"]]
         #expect(plan().changes.isEmpty && plan().claims.map(\.action) == [.addRule(declared)])
         #expect(plan(prunes: true).warnings.contains { $0.reason.contains("/old/shop.yaml") })
-        cluster.owners = [.acl(declared): "/new/shop.yaml"]
+        cluster.owners = [.acl(declared): ["/new/shop.yaml"]]
         #expect(plan().claims.isEmpty)
+    }
+
+    @Test(arguments: [false, true])
+    mutating func pruningOnlyGivesUpWhatAnotherFileHasToo(namesUser: Bool) {
+        let grant = rule("eve", .read)
+        let entity = ClientQuotaEntity([.init(kind: .user, name: "eve")])
+        let limit = MirroredRule.quota(entity, key: "producer_byte_rate")
+        store(grant)
+        cluster.quotas[entity] = ["producer_byte_rate": 1]
+        cluster.users = ["eve": .same]
+        if namesUser { declare(.present, user: "eve") }
+        declarations.owner = "/shop.yaml"
+        cluster.owners = [.acl(grant): ["/other.yaml", "/shop.yaml"], limit: ["/other.yaml", "/shop.yaml"]]
+        let edit = Edit<Double>(name: "producer_byte_rate", old: 1, new: nil)
+        let removals: [Change.Action] = [.alterQuota(entity, [edit]), .removeRule(grant)]
+        #expect(plan(prunes: true).changes.isEmpty && plan(prunes: true).claims.map(\.action) == removals)
+        #expect(plan(prunes: true).warnings.count { $0.reason.contains("declared by /other.yaml") } == 2)
+
+        declarations.formerOwners = ["/other.yaml"]
+        #expect(plan(prunes: true).changes.map(\.action) == removals && plan(prunes: true).claims.isEmpty)
+    }
+
+    @Test mutating func anAbsentUserTakesItsGrantsAlong() {
+        let grant = rule("eve", .read)
+        let declared = rule("eve", .write)
+        store(grant, declared, rule("eve", .read, on: .topic("cards"), .deny))
+        declare(.present, declared)
+        declare(.absent, user: "eve")
+        #expect(plan().changes.isEmpty)
+        cluster.users = ["eve": .unknown]
+        #expect(plan().changes.map(\.action) == [.removeRule(grant), .deleteUser("eve")])
     }
 
     @Test mutating func anAbsentQuotaIsRemovedInEachSpelling() {

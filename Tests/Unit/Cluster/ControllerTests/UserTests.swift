@@ -30,8 +30,10 @@ extension TestCluster {
         return try alter(request)
     }
 
-    fileprivate mutating func remove(_ user: String, _ mechanisms: [ScramMechanism]) throws -> ErrorCode {
-        var request = AlterUserScramCredentialsRequest(changesSeveralMechanisms: true)
+    fileprivate mutating func remove(_ user: String, _ mechanisms: [ScramMechanism], revokesGrants: Bool = false) throws
+        -> ErrorCode
+    {
+        var request = AlterUserScramCredentialsRequest(changesSeveralMechanisms: true, revokesGrants: revokesGrants)
         request.deletions = mechanisms.map { .init(name: user, mechanism: $0.rawValue) }
         return try alter(request)
     }
@@ -142,5 +144,49 @@ extension TestCluster {
         #expect(try cluster.retire() == .policyViolation)
         #expect(try cluster.set("b", of: "bob") == .none)
         #expect(cluster.validPasswords == ["a", "b"])
+    }
+}
+
+@Suite struct DeletedUserTests {
+    private static func rule(_ permission: AclPermission, _ user: String, _ topic: Name) -> AclBinding {
+        AclBinding(permission, .user(user), .read, ResourcePattern(.topic, topic))
+    }
+
+    private let own = rule(.allow, "ann", "own")
+    private let shared = rule(.allow, "ann", "shared")
+    private let others = [rule(.deny, "ann", "cards"), rule(.allow, "bob", "shared"), rule(.allow, "*", "news")]
+
+    private func cluster(settings: [(String, String)] = []) throws -> TestCluster {
+        var cluster = try TestCluster(settings: settings)
+        try cluster.set("secret")
+        try cluster.take(([own, shared] + others).map { .acl(AclRecord($0)) })
+        return cluster
+    }
+
+    @Test func grantsEndWithTheLastPasswordAndDenialsStay() throws {
+        var cluster = try cluster()
+        #expect(try cluster.remove("ann", [.sha256], revokesGrants: true) == .none)
+        #expect(cluster.image.acls.contains(own))
+        #expect(try cluster.remove("ann", [.sha512], revokesGrants: true) == .none)
+        #expect(Set(cluster.image.acls.all) == Set(others))
+    }
+
+    @Test func kafkasRequestDeletesOnlyPasswords() throws {
+        var cluster = try cluster()
+        #expect(try cluster.remove("ann", ScramMechanism.allCases) == .none)
+        #expect(Set(cluster.image.acls.all) == Set([own, shared] + others))
+    }
+
+    @Test func noResourceIsOpenedToEverybody() throws {
+        var cluster = try cluster(settings: [("allow.everyone.if.no.acl.found", "true")])
+        #expect(try cluster.remove("ann", ScramMechanism.allCases, revokesGrants: true) == .none)
+        #expect(Set(cluster.image.acls.all) == Set(others + [Self.rule(.deny, "ann", "own")]))
+    }
+
+    @Test func theRulesForEverybodyAreNobodysOwn() throws {
+        var cluster = try cluster()
+        try cluster.set("secret", of: "*")
+        #expect(try cluster.remove("*", ScramMechanism.allCases, revokesGrants: true) == .none)
+        #expect(cluster.image.acls.count == 5)
     }
 }

@@ -39,7 +39,11 @@ import Testing
         .ruleOwner(
             RuleOwnerRecord(rule: .quota(ClientQuotaEntity([.init(kind: .user, name: "u")]), key: "k"), owner: "/f")),
         .ruleOwner(
-            RuleOwnerRecord(rule: .quota(ClientQuotaEntity([.init(kind: .user, name: nil)]), key: "k"), owner: nil)),
+            RuleOwnerRecord(
+                rule: .quota(ClientQuotaEntity([.init(kind: .user, name: nil)]), key: "k"), owner: "/f", isRemoval: true
+            )),
+        .account(.sessionKeys([SessionKey(broker: 1, publicKey: Array(1...32))])),
+        .account(.sessionKeys([SessionKey(broker: 2, publicKey: Array(1...32), replacedMs: 7)])),
         .account(.secretWithoutUsers(Array(1...32))),
         .brokerUnregistration(BrokerUnregistrationRecord(brokerId: 1, brokerEpoch: 7)),
         .topic(TopicRecord(name: String(repeating: "x", count: 249), id: UUID(high: 5, low: 6))),

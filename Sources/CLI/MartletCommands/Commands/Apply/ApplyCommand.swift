@@ -49,6 +49,8 @@ struct ApplyCommand: ParsableCommand {
             let reader = ClusterStateReader(
                 input: input, subjects: subjects, session: session, settings: connection.settings)
             session.call({ reader.read(prunes: prune, completion: $0) }) { cluster in
+                var input = input
+                input.findFormerOwners(in: cluster)
                 let plan = Plan(for: input.declarations, in: cluster, prunes: prune)
                 let run = ApplyRun(plan: plan, input: input, session: session, registry: registryClient, output: output)
                 run.start(allowing: Set(allow), mode: mode)

@@ -28,7 +28,7 @@ struct ApplyInput {
             let text = try path == "-" ? readStandardInput(limit: limit) : readText(path, limit: limit)
             let bytes = Array(text.utf8)
             declarations = try Declarations(parsing: bytes)
-            declarations.owner = declarations.owner ?? ApplyInput.owner(at: path)
+            declarations.owner = declarations.owner ?? FileIdentity(ofFileAt: path).path
             // A rule that is cut off may grant access to another topic.
             if mayRemove || !declarations.acls.isEmpty, !Declarations.endsProperly(bytes) {
                 let lastLine = bytes.count { $0 == UInt8(ascii: "\n") } + 1
@@ -43,18 +43,11 @@ struct ApplyInput {
         }
     }
 
-    /// The name of a file that gives itself none. A pipe has none, since unrelated ones have the same path.
-    ///
-    /// Links are not followed: the target of a file that Kubernetes has mounted changes with each version.
-    private static func owner(at path: String) -> String? {
-        guard path != "-" else { return nil }
-        var parts: [Substring] = []
-        for part in absolutePath(path).split(separator: "/") where part != "." {
-            if part == ".." { _ = parts.popLast() } else { parts.append(part) }
-        }
-        let name = "/" + parts.joined(separator: "/")
-        let isPipe = name == "/dev/stdin" || name.hasPrefix("/dev/fd/") || name.hasPrefix("/proc/")
-        return isPipe ? nil : name
+    /// Finds the earlier names of this file among the files that the cluster remembers.
+    mutating func findFormerOwners(in cluster: ClusterState) {
+        let identity = FileIdentity(ofFileAt: path)
+        let known = Set((cluster.owners ?? [:]).values.joined())
+        declarations.formerOwners = known.filter { $0 != declarations.owner && identity.mayHaveBeen(at: $0) }
     }
 
     /// As in `shop.yaml, line 7: the reason`.

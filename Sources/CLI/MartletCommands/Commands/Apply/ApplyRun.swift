@@ -121,7 +121,7 @@ final class ApplyRun {
     /// A caller who may only read what the file declares gets no error, since the cluster has it.
     private func claim(_ claims: ArraySlice<Change>, completion: @escaping () -> Void) {
         guard let change = claims.first else { return completion() }
-        sender.send(change.action, validateOnly: false) { [self] result in
+        sender.claim(change.action) { [self] result in
             if session.hasFinished { return }
             if case .failure(let error) = result, error.code != .broker(.clusterAuthorizationFailed) {
                 report(error, of: change)

@@ -84,11 +84,29 @@ struct ChangeSender {
             }
             admin.users.rotatePassword(of: user.text, to: password(of: user), completion: rotated)
         case .deleteUser(let user):
-            admin.users.delete(user.text, completion: completion)
+            // The plan has removed the grants one by one.
+            admin.users.delete(user.text, keepingAcls: true) { completion($0.map { _ in }) }
         case .addRule(let rule):
             admin.acls.create([rule], owner: input.declarations.owner, completion: completion)
         case .removeRule(let rule):
             admin.acls.delete([rule]) { completion($0.map { _ in }) }
+        }
+    }
+
+    /// Sends one of `Plan.claims`. Its removals leave what another file has.
+    func claim(_ action: Change.Action, completion: @escaping AdminCompletion<Void>) {
+        let admin = session.admin
+        guard let owner = input.declarations.owner else { preconditionFailure("only a file with a name has claims") }
+        let names = input.declarations.formerOwners.union([owner]).sorted()
+        switch action {
+        case .addRule(let rule): admin.acls.create([rule], owner: owner, formerOwners: names, completion: completion)
+        case .removeRule(let rule): admin.acls.release(rule, from: names, completion: completion)
+        case .alterQuota(let entity, let edits):
+            let limits = edits.map { (key: $0.name, value: $0.new) }
+            admin.quotas.alter(
+                of: entity.ofClient, limits, owner: owner, formerOwners: names, validateOnly: false,
+                completion: completion)
+        default: preconditionFailure("only ACLs and limits have owners")
         }
     }
 

@@ -199,10 +199,12 @@ final class ClusterStateReader {
 
     /// A file may have set ACLs or limits earlier, although it has none now. A caller who may not read them cannot remove them either.
     private func readOwners(prunes: Bool, completion: @escaping AdminCompletion<Void>) {
-        var readers: [(@escaping AdminCompletion<[MirroredRule: String]>) -> Void] = []
-        if prunes || !declarations.acls.isEmpty { readers.append(client.admin.acls.owners) }
+        var readers: [(@escaping AdminCompletion<[MirroredRule: [String]]>) -> Void] = []
+        let deletesUsers = declarations.users.contains { $0.presence == .absent }
+        if prunes || deletesUsers || !declarations.acls.isEmpty { readers.append(client.admin.acls.owners) }
         if prunes || !declarations.quotas.isEmpty { readers.append(client.admin.quotas.owners) }
-        guard declarations.owner != nil, !readers.isEmpty else { return completion(.success(())) }
+        let isNeeded = declarations.owner != nil || prunes || deletesUsers
+        guard isNeeded, !readers.isEmpty else { return completion(.success(())) }
         let found = orFail(completion) { [self] (level: FormatLevel) in
             guard level.hasRuleOwners else { return completion(.success(())) }
             state.owners = [:]
@@ -213,11 +215,11 @@ final class ClusterStateReader {
         client.admin.cluster.formatLevel(completion: found)
     }
 
-    private func addOwners(_ result: Result<[MirroredRule: String], ClientError>) -> Result<Void, ClientError> {
+    private func addOwners(_ result: Result<[MirroredRule: [String]], ClientError>) -> Result<Void, ClientError> {
         switch result {
         case .success(let owners):
             state.owners?.merge(owners) { _, new in new }
-            for (rule, owner) in owners where owner == declarations.owner {
+            for (rule, files) in owners where files.contains(where: { $0 == declarations.owner }) {
                 if case .acl = rule { hasSetAcls = true } else { hasSetLimits = true }
             }
             return .success(())

@@ -16,9 +16,7 @@ enum AccessEndpoints {
         return [
             Endpoint(.get, path: "/users", parameters: listParameters, handler: listUsers),
             Endpoint(.put, path: "/users/{user}", parameters: ["password"], handler: setPassword),
-            Endpoint(.delete, path: "/users/{user}") { call, _ in
-                call.admin.users.delete(call[path: "user"], completion: call.respondingNoContent())
-            },
+            Endpoint(.delete, path: "/users/{user}", parameters: ["keepAcls"], handler: deleteUser),
             Endpoint(.get, path: "/acls", parameters: listParameters, handler: listRules),
             Endpoint(.post, path: "/acls", parameters: ruleParameters, handler: createRule),
             Endpoint(.delete, path: "/acls", parameters: ruleParameters, handler: deleteRule),
@@ -31,6 +29,12 @@ enum AccessEndpoints {
     private static func listUsers(_ call: APICall, parameters: Parameters) throws {
         let listing = try Listing<UserSummary>(parameters, names: { [$0.name] }, keys: ["user": { .text($0.name) }])
         call.admin.users.list(completion: call.responding { listing.json($0) })
+    }
+
+    private static func deleteUser(_ call: APICall, parameters: Parameters) throws {
+        let keepsAcls = try parameters.flag("keepAcls")
+        let deleted: AdminCompletion<Void> = call.respondingNoContent()
+        call.admin.users.delete(call[path: "user"], keepingAcls: keepsAcls) { deleted($0.map { _ in }) }
     }
 
     private static func setPassword(_ call: APICall, parameters: Parameters) throws {

@@ -34,7 +34,7 @@ export function deleteUser(user) {
     title: `Delete ${user}`, verb: "Delete user", isDestructive: true, needs,
     text: isCaller(user)
       ? "You are logged in as this user. If there is no other administrator, nobody can add a user afterwards."
-      : "The user can no longer log in. The user's rules stay.",
+      : "The user can no longer log in. The grants for this name are removed, also for its certificates and tokens.",
     command: () => commands.martlet("user delete", [user]),
     run: () => api.remove(api.path`/users/${user}`).then(() => `Deleted ${user}.`),
   });
