@@ -13,7 +13,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from testkit import http_api, mirrors, raw, transactions
+from testkit import clients, http_api, mirrors, queues, raw, transactions
 from testkit.cli import martlet
 from testkit.paths import BINARY
 from testkit.raw import Raw
@@ -153,6 +153,19 @@ def test_lag_is_told_in_seconds(broker, orders):
     commit(broker, "late", {2: 1})
     (report,) = rows(ok(broker, "group", "describe", "late", "--json"))
     assert 60 <= report["lagSeconds"] < 120
+
+
+def test_the_leaders_tell_the_lag_in_seconds_without_a_fetch(make_broker):
+    broker = make_broker(settings=http_api.SETTINGS).start()
+    clients.create_topic(broker, "orders", PARTITIONS)
+    write(broker, 0, 2, timestamp=int(time.time() * 1000) - 600_000)
+    write(broker, 1, 3)
+    commit(broker, "late", {0: 1, 2: 0})
+    (report,) = rows(ok(broker, "group", "describe", "late", "--json"))
+    assert (report["lag"], report["uncommitted"]) == (1, 3)
+    assert report["lagSeconds"] >= 600
+    served = re.findall(r'requests_total\{[^}]*request="(\w+)"[^}]*\} [1-9]', queues.metrics(broker))
+    assert "OffsetFetch" in served and "Fetch" not in served
 
 
 @pytest.mark.nightly

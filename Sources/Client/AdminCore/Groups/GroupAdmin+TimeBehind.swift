@@ -48,17 +48,17 @@ extension GroupAdmin {
         guard !records.isEmpty else { return completion([:]) }
         client.describeCluster(topics: Array(Set(records.map(\.partition.topic)))) { result in
             switch result {
-            case .success(let cluster): lookUp(records, in: cluster, completion: completion)
+            case .success(let cluster): lookUp(Array(records), in: cluster, completion: completion)
             case .failure(let error):
                 completion(Dictionary(uniqueKeysWithValues: records.map { ($0, .failure(error)) }))
             }
         }
     }
 
-    private func lookUp(
-        _ records: Set<UnreadRecord>, in cluster: ClusterMetadata, completion: @escaping (RecordLookups) -> Void
+    func lookUp(
+        _ records: [UnreadRecord], in cluster: ClusterMetadata, completion: @escaping (RecordLookups) -> Void
     ) {
-        var lookups = RecordLookups()
+        var lookups = RecordLookups(minimumCapacity: records.count)
         var recordsByLeader: [Int32: [UnreadRecord]] = [:]
         for record in records {
             if let leader = cluster.leader(of: record.partition) {

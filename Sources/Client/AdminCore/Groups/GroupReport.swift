@@ -196,48 +196,16 @@ extension GroupAdmin {
         completion: @escaping (GroupReport) -> Void
     ) {
         let assigned = Set(description.members.flatMap(\.assignment))
-        listEnds(inTopicsOf: assigned.union(committed.keys)) { ends in
-            let skipped = client.metadata.skippedOffsets(of: ends.keys)
-            let reachable = ends.compactMapValues { try? $0.get() }.keys
-            listOffsets(.earliest, Set(reachable).subtracting(committed.keys)) { starts in
-                var oldest = committed.mapValues(\.offset)
-                for (partition, progress) in shares {
-                    if let deferral = progress.details?.deferral { oldest[partition] = deferral.lagStart }
-                }
-                let unread = oldest.filter { $0.value < (try? ends[$0.key]?.get()) ?? .min }
-                recordTimes(at: unread) { times in
-                    completion(
-                        GroupReport(
-                            description, committed: committed, starts: starts.compactMapValues { try? $0.get() },
-                            ends: ends, oldestUnread: times.timestamps, withoutRecords: times.withoutRecords,
-                            shares: shares, skipped: skipped, now: client.loop.wallTime))
-                }
-            }
+        var positions = committed.mapValues(\.offset)
+        for (partition, progress) in shares {
+            if let deferral = progress.details?.deferral { positions[partition] = deferral.lagStart }
         }
-    }
-
-    /// Looks up the high watermarks of the partitions, and of all other partitions of their topics.
-    private func listEnds(
-        inTopicsOf partitions: Set<TopicPartition>,
-        completion: @escaping ([TopicPartition: Result<Int64, ClientError>]) -> Void
-    ) {
-        client.describeCluster(topics: Set(partitions.map(\.topic)).sorted()) { result in
-            switch result {
-            case .success(let cluster):
-                listOffsets(.latest, partitions.union(cluster.allPartitions), completion: completion)
-            case .failure(let error):
-                completion(Dictionary(uniqueKeysWithValues: partitions.map { ($0, .failure(error)) }))
-            }
-        }
-    }
-
-    private func listOffsets(
-        _ position: StartPosition, _ partitions: Set<TopicPartition>,
-        completion: @escaping ([TopicPartition: Result<Int64, ClientError>]) -> Void
-    ) {
-        let wanted = Dictionary(uniqueKeysWithValues: partitions.map { ($0, position) })
-        client.listOffsets(wanted, waitsForPartitions: false) { results in
-            completion(results.mapValues { $0.map(\.offset) })
+        surveyLogs(inTopicsOf: assigned.union(committed.keys), from: positions) { logs in
+            completion(
+                GroupReport(
+                    description, committed: committed, starts: logs.starts, ends: logs.ends,
+                    oldestUnread: logs.times.timestamps, withoutRecords: logs.times.withoutRecords, shares: shares,
+                    skipped: client.metadata.skippedOffsets(of: logs.ends.keys), now: client.loop.wallTime))
         }
     }
 }

@@ -109,6 +109,7 @@ package final class LogInspector {
             let end = hosted.replica.highWatermark
             answers[index] = Answer(highWatermark: end, logStartOffset: hosted.log.logStartOffset)
             guard query.offset >= 0, query.offset < end else { continue }
+            answers[index].isOnDisk = max(query.offset, hosted.log.logStartOffset) >= hosted.log.localStartOffset
             let location = RecordLocation(topicID: hosted.topicID, partition: query.partition, offset: query.offset)
             lookups.append((index, location))
         }

@@ -303,6 +303,7 @@ public struct DescribeLagResponse: KafkaResponse {
         public var timestamp: Int64 = -1
         public var logStartOffset: Int64 = -1
         public var hasRecord: Bool = false
+        public var isOnDisk: Bool = false
 
         public init() {}
 
@@ -312,12 +313,14 @@ public struct DescribeLagResponse: KafkaResponse {
             timestamp: Int64 = -1,
             logStartOffset: Int64 = -1,
             hasRecord: Bool = false,
+            isOnDisk: Bool = false,
         ) {
             self.errorCode = errorCode
             self.highWatermark = highWatermark
             self.timestamp = timestamp
             self.logStartOffset = logStartOffset
             self.hasRecord = hasRecord
+            self.isOnDisk = isOnDisk
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -328,6 +331,7 @@ public struct DescribeLagResponse: KafkaResponse {
                 switch tag {
                 case 0: logStartOffset = try field.int64()
                 case 1: hasRecord = try field.bool()
+                case 2: isOnDisk = try field.bool()
                 default: return false
                 }
                 return true
@@ -340,7 +344,8 @@ public struct DescribeLagResponse: KafkaResponse {
             writer.write(timestamp)
             let hasLogStartOffset = logStartOffset != -1
             let hasHasRecord = hasRecord
-            writer.writeTagCount(hasLogStartOffset, hasHasRecord)
+            let hasIsOnDisk = isOnDisk
+            writer.writeTagCount(hasLogStartOffset, hasHasRecord, hasIsOnDisk)
             if hasLogStartOffset {
                 let start = writer.beginTaggedField(0)
                 writer.write(logStartOffset)
@@ -349,6 +354,11 @@ public struct DescribeLagResponse: KafkaResponse {
             if hasHasRecord {
                 let start = writer.beginTaggedField(1)
                 writer.write(hasRecord)
+                writer.insertSize(at: start)
+            }
+            if hasIsOnDisk {
+                let start = writer.beginTaggedField(2)
+                writer.write(isOnDisk)
                 writer.insertSize(at: start)
             }
         }
