@@ -79,6 +79,15 @@ enum Socket {
         return code
     }
 
+    /// The bytes that were written to the socket, and for which the peer has had no room yet; 0 if that is unknown.
+    static func unsentBytes(_ descriptor: Int32) -> Int {
+        guard Simulation.onThisThread == nil else { return 0 }
+        // SIOCOUTQNSD, which the C library's headers lack.
+        let request: UInt = 0x894B
+        var count: Int32 = 0
+        return ioctl(descriptor, request, &count) == 0 ? Int(count) : 0
+    }
+
     /// Shuts down the sending side.
     static func endOutput(_ descriptor: Int32) {
         if let simulation = Simulation.onThisThread { return simulation.network.endOutput(descriptor) }

@@ -14,7 +14,7 @@ struct SpareFetchMemory {
 
     /// Taken while a request is parsed.
     var targets: [FetchTarget] = []
-    /// Taken by a fetch until its response is written.
+    /// Taken by a fetch until it waits, or its response is written.
     var reads: [PartitionRead] = []
 }
 
@@ -23,7 +23,7 @@ package final class FetchManager {
     let loop: EventLoop
     let host: PartitionHost
     var sessions: FetchSessionCache
-    var sessionless = SessionlessContexts()
+    var sessionless: SessionlessContexts
     /// The number of fetches that wait for records.
     var parkedFetches = 0
     var random = ProcessRandomNumberGenerator()
@@ -41,6 +41,8 @@ package final class FetchManager {
         self.loop = loop
         self.host = host
         self.relays = relays
+        sessionless = SessionlessContexts(
+            budgetOfShard: loop.options.memory.limit / host.environment.shardCount, charge: loop.chargeMemory)
         sessions = FetchSessionCache(
             capacity: settings.fetchSessionSlots, shard: host.peers.index.rawValue,
             shardCount: host.environment.shardCount)

@@ -12,7 +12,8 @@ import MartletRuntime
 ///
 /// A fetch reads its partitions. If they have fewer bytes than the client requested, it discards what it has read, and
 /// parks. It reads again when enough bytes have arrived or its waiting time is over. After the waiting time it responds
-/// with whatever it finds. When memory runs short its response is smaller, and without any it waits for its turn. A fetch stores nothing: after a crash, the client sends it again.
+/// with whatever it finds. When memory runs short its response is smaller, and without any it waits for its turn. `FetchPace`
+/// limits the records that it copies. A fetch stores nothing: after a crash, the client sends it again.
 final class FetchOperation: ParkedFetch {
     enum State {
         /// Not all partitions are read yet. Some may wait for other shards or for the disk.
@@ -35,8 +36,8 @@ final class FetchOperation: ParkedFetch {
             if state == .parked { manager.parkedFetches += 1 }
         }
     }
-    /// The partitions that the response may include, in the order in which they are read. It is empty while the fetch is parked.
-    private var reads: [PartitionRead]
+    /// The partitions that the response may include, in the order in which they are read. It has no memory while the fetch waits.
+    private var reads: [PartitionRead] = []
     /// The number of replies that other shards and the disk still owe.
     private var outstanding = 0
     private var deadline: DeadlineToken?
@@ -47,6 +48,10 @@ final class FetchOperation: ParkedFetch {
     private var isWoken = false
     /// The most bytes of records that the client and the memory budget allow at this read.
     private var maximumBytes = 0
+    /// The response is full once so many bytes of its records have to be copied.
+    private let copyLimit: Int
+    /// Those bytes so far: of this shard's partitions while it reads, and of the whole response after `trim`.
+    private var copiedBytes = 0
     /// Whether the fetch has waited for memory, and has got it.
     private var hasMemory = false
 
@@ -55,14 +60,17 @@ final class FetchOperation: ParkedFetch {
         self.session = session
         self.request = request
         self.context = context
-        reads = exchange(&manager.spare.reads, with: [])
+        let isOfBroker = request.options.replicaID >= 0 || session.connection.isExemptFromBudget
+        copyLimit = isOfBroker ? .max : session.fetchPace.copyLimit(minimumBytes: request.limits.minimumBytes)
     }
 
     var isOfFollower: Bool { request.options.replicaID >= 0 }
 
     /// Serves the request. Unless that ends at once, the connection serves no other request until the response.
-    func start() {
-        if isOfFollower || manager.queue.hasTime {
+    ///
+    /// - Parameter hasTurn: whether the request has waited in the `FetchQueue` already.
+    func start(hasTurn: Bool) {
+        if isOfFollower || hasTurn || manager.queue.hasTime {
             read()
         } else {
             state = .parked
@@ -83,7 +91,10 @@ final class FetchOperation: ParkedFetch {
         context.arrivedBytes = 0
         context.copies.reset()
         maximumBytes = min(request.limits.maximumBytes, session.connection.outputAllowance)
+        copiedBytes = 0
+        swap(&reads, &manager.spare.reads)
         if request.isFull {
+            reads.reserveCapacity(context.partitions.all.count)
             for interest in context.partitions.all { reads.append(PartitionRead(interest)) }
         } else {
             context.takeDirty(into: &reads)
@@ -109,6 +120,7 @@ final class FetchOperation: ParkedFetch {
                 break
             }
             bytes += reads[index].fetched.byteCount
+            copiedBytes += reads[index].fetched.copiedBytes
         }
         manager.queue.countRead(by: self, partitions: readCount, bytes: bytes - bytesBefore)
         elsewhere.forEachBatch { owner, partitions in read(partitions, on: owner) }
@@ -132,7 +144,7 @@ final class FetchOperation: ParkedFetch {
             idleOffsets.fill(&reads[index].fetched.header)
             return nil
         }
-        let budget = max(maximumBytes - bytesBefore, 0)
+        let budget = copiedBytes < copyLimit ? max(maximumBytes - bytesBefore, 0) : 0
         let (destination, topicID) = manager.locate(interest.target.key, using: &session.recentTopics)
         switch destination {
         case .broker, .nobody(.notLeaderOrFollower): reads[index].fetched.header.errorCode = .notLeaderOrFollower
@@ -159,6 +171,7 @@ final class FetchOperation: ParkedFetch {
             guard state == .reading else { return }
             outstanding -= 1
             reads[index].fetched = fetched
+            copiedBytes += fetched.copiedBytes
             readPartitions(from: index + 1, bytesBefore: bytesBefore + fetched.byteCount)
         }
     }
@@ -166,7 +179,8 @@ final class FetchOperation: ParkedFetch {
     private func read(_ partitions: [ShardReads.Partition], on owner: ShardIndex) {
         outstanding += 1
         let wanted = ShardReads(
-            partitions: partitions, options: request.options, rack: request.rack, copies: context.copies)
+            partitions: partitions, options: request.options, rack: request.rack, copies: context.copies,
+            copyLimit: copyLimit)
         manager.host.peers.call(owner) { host, reply in
             wanted.read(on: host, completion: reply)
         } completion: { [self] (results: [FetchedPartition]) in
@@ -190,13 +204,14 @@ final class FetchOperation: ParkedFetch {
         guard !session.isClosed else { return end() }
         // Others may have taken memory while other shards or the disk were read.
         maximumBytes = min(maximumBytes, session.connection.outputAllowance)
-        let bytes = trim()
+        let (bytes, isShortened) = trim()
         let missing = min(request.limits.minimumBytes, maximumBytes) - bytes
-        if missing > 0, mayWait { return park(missing: missing) }
+        if missing > 0, copiedBytes < copyLimit, mayWait { return park(missing: missing) }
         if bytes > MemoryBudget.smallOutputBytes {
             guard hasMemory || !session.connection.mustWaitForOutputMemory else { return waitForMemory() }
             session.connection.reserveOutputMemory(bytes: bytes)
         }
+        if isShortened, copyLimit != .max { session.fetchPace.responseWasShortened() }
         respond(bytes: bytes)
         session.connection.releaseOutputMemory()
         end()
@@ -216,18 +231,22 @@ final class FetchOperation: ParkedFetch {
     /// Leaves out the records that do not fit into the response, but keeps those of one partition in any case. Several
     /// shards read at the same time, so together they may have read too much.
     ///
-    /// - Returns: the number of bytes of the remaining records.
-    private func trim() -> Int {
+    /// - Returns: the number of bytes of the remaining records, and whether any partition's records are left out.
+    private func trim() -> (bytes: Int, isShortened: Bool) {
         var total = 0
+        var isShortened = false
+        copiedBytes = 0
         for index in reads.indices {
             let bytes = reads[index].fetched.byteCount
-            if bytes > 0, total > 0, total + bytes > maximumBytes {
+            if bytes > 0, total > 0, total + bytes > maximumBytes || copiedBytes >= copyLimit {
                 reads[index].fetched.leaveOut()
             } else {
                 total += bytes
+                copiedBytes += reads[index].fetched.copiedBytes
             }
+            if reads[index].fetched.wasLeftOut { isShortened = true }
         }
-        return total
+        return (total, isShortened)
     }
 
     // MARK: Waiting
@@ -238,7 +257,7 @@ final class FetchOperation: ParkedFetch {
         state = .waitingForMemory
         session.usage.pauseTiming()
         for index in reads.indices { context.markDirty(reads[index].interest) }
-        reads.clear()
+        recycleReads()
         session.waitForMemoryOfRecords { [self] in
             guard state == .waitingForMemory else { return }
             hasMemory = true
@@ -263,7 +282,7 @@ final class FetchOperation: ParkedFetch {
                 context.markDirty(reads[index].interest)
             }
         }
-        reads.clear()
+        recycleReads()
         if deadline == nil {
             deadline = manager.loop.schedule(after: request.limits.maximumWait) { [self] in timeIsUp() }
         }
@@ -369,6 +388,7 @@ final class FetchOperation: ParkedFetch {
         if request.options.version >= 16 { head.nodeEndpoints = nameLeaders(first: included) }
         head.topicCount = reads.groupByTopic(first: included)
         head.partitionCount = included
+        if included > 0 { head.copiedBytes = copiedBytes }
         FetchResponseBuilder.write(head, reads: &reads, to: session)
         countInMetrics(first: included)
     }
@@ -428,9 +448,11 @@ final class FetchOperation: ParkedFetch {
         if !context.isSession { manager.sessionless.release(context) }
     }
 
+    /// Gives up the memory of the reads. It is about as much as that of the partitions, and no budget counts it.
     private func recycleReads() {
         reads.clear()
         // An array that grows has up to twice the capacity that it needs.
         if reads.capacity <= 2 * SpareFetchMemory.maximumPartitions { swap(&manager.spare.reads, &reads) }
+        reads = []
     }
 }

@@ -63,6 +63,11 @@ struct PartitionRead {
     }
 }
 
+extension FetchedPartition {
+    /// The bytes of the records that are copied into the response, and not sent from their file.
+    var copiedBytes: Int { sendableCount >= HostedPartition.fileThreshold ? byteCount - sendableCount : byteCount }
+}
+
 extension [PartitionRead] {
     /// Moves the reads that have changes to the front, in their order. Returns their number.
     mutating func moveChangesToFront() -> Int {

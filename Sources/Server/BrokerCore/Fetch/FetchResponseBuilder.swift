@@ -12,6 +12,9 @@ import MartletRuntime
 /// `sendFile` cannot be called while the output is borrowed. So the builder writes in rounds: up to the next records
 /// that are in a file, then those records, and on from where it stopped.
 struct FetchResponseBuilder {
+    /// Enough for the fields of most partitions and topics.
+    private static let usualRowBytes = 64
+
     private let frame: ResponseFrame
     private let partitionCount: Int
     private var writer: FetchResponseWriter
@@ -32,12 +35,16 @@ struct FetchResponseBuilder {
         var topicCount = 0
         /// How many of the reads the response has, counted from the first.
         var partitionCount = 0
+        /// The bytes of their records that are not sent from a file.
+        var copiedBytes = 0
         /// The endpoints of the brokers that the partitions name as their leaders.
         var nodeEndpoints: [NodeEndpoint] = []
     }
 
     private init(_ head: Head, into output: inout ByteWriter) {
         partitionCount = head.partitionCount
+        // An output that grew step by step would copy the records again at each step.
+        output.reserve(head.copiedBytes + (head.partitionCount + head.topicCount) * Self.usualRowBytes)
         frame = ResponseFrame(head.reply, into: &output)
         writer = FetchResponseWriter(
             version: head.reply.version, throttleTimeMs: head.throttleMs, sessionId: head.sessionID,

@@ -21,13 +21,23 @@ struct SessionlessContexts {
     }
 
     /// Approximate limit of the memory of all kept contexts. Further consumers have all partitions read for each request.
-    private static let maximumMemoryBytes = 8 << 20
-
+    private let maximumMemoryBytes: Int
+    private let charge: (_ bytes: Int) -> Void
     /// By the number of their connection's session.
     private var kept: [UInt64: Kept] = [:]
-    private var memoryBytes = 0
+    private var memoryBytes = 0 {
+        didSet { charge(memoryBytes - oldValue) }
+    }
     /// An empty context, which saves the next fetch its allocations. It is never kept, because its memory is not counted.
     private var spare: FetchContext?
+
+    /// - Parameters:
+    ///   - budgetOfShard: the memory budget of connections, divided by the number of shards.
+    ///   - charge: counts kept contexts against that budget; a negative number releases memory.
+    init(budgetOfShard: Int, charge: @escaping (_ bytes: Int) -> Void) {
+        maximumMemoryBytes = min(8 << 20, budgetOfShard / 4)
+        self.charge = charge
+    }
 
     /// Returns the context for a request. `release` has to follow when that has ended.
     ///
@@ -54,7 +64,7 @@ struct SessionlessContexts {
         let wantedBytes = targets.reduce(0) { $0 + $1.memoryBytes }
         let addedBytes = wantedBytes - entry.memoryBytes
         guard addedBytes > 0 else { return entry.context }
-        guard memoryBytes + addedBytes <= Self.maximumMemoryBytes else { return nil }
+        guard memoryBytes + addedBytes <= maximumMemoryBytes else { return nil }
         memoryBytes += addedBytes
         entry.memoryBytes = wantedBytes
         entry.context.isKept = true

@@ -17,6 +17,8 @@ struct ShardReads: Sendable {
     let options: FetchOptions
     let rack: Name?
     let copies: FetchCopies
+    /// No further records are read once those that have to be copied reach so many bytes.
+    let copyLimit: Int
 
     /// Reads on the shard that owns the partitions.
     ///
@@ -26,12 +28,15 @@ struct ShardReads: Sendable {
         results.reserveCapacity(partitions.count)
         var diskReads: [(position: Int, read: PendingRead)] = []
         var bytes = 0
+        var copiedBytes = 0
         for position in partitions.indices {
             results.append(FetchedPartition(index: partitions[position].wanted.index))
-            if let pending = read(partitions[position], on: host, bytesBefore: bytes, into: &results[position]) {
-                diskReads.append((position, pending))
-            }
+            let budget = copiedBytes < copyLimit ? max(partitions[position].budget - bytes, 0) : 0
+            let pending = read(
+                partitions[position], on: host, budget: budget, isFirst: bytes == 0, into: &results[position])
+            if let pending { diskReads.append((position, pending)) }
             bytes += results[position].byteCount
+            copiedBytes += results[position].copiedBytes
         }
         guard !diskReads.isEmpty else {
             completion(results)
@@ -40,18 +45,17 @@ struct ShardReads: Sendable {
         finish(diskReads, results: results, completion: completion)
     }
 
-    /// - Parameter bytesBefore: the bytes that this shard has read from the earlier partitions.
+    /// - Parameter isFirst: whether this shard has read no records from the earlier partitions.
     private func read(
-        _ partition: Partition, on host: PartitionHost, bytesBefore: Int, into fetched: inout FetchedPartition
+        _ partition: Partition, on host: PartitionHost, budget: Int, isFirst: Bool, into fetched: inout FetchedPartition
     ) -> PendingRead? {
         switch host.topics.served(partition.topicID, partition.wanted.index, mustLead: false) {
         case .success(let hosted):
             // The first partition is never left out. Otherwise a faster shard could use up the limit of every response.
-            let copyLimit = partition.index == 0 ? nil : copies
+            let sharedCopies = partition.index == 0 ? nil : copies
             // This shard cannot know whether its first records will be the first of the response. If they do not fit, the fetch leaves them out.
             let reader = hosted.reader(
-                partition.wanted, options, budget: max(partition.budget - bytesBefore, 0),
-                atLeastOneBatch: bytesBefore == 0, copies: copyLimit)
+                partition.wanted, options, budget: budget, atLeastOneBatch: isFirst, copies: sharedCopies)
             return reader.read(into: &fetched, rack: rack)
         case .failure(let refused):
             fetched.header.errorCode = refused.error

@@ -17,6 +17,9 @@ enum FetchHandler {
     static let debuggingReplicaID: Int32 = -2
 
     static func handle(_ context: RequestContext) throws {
+        let manager = context.shard.fetches
+        let admission = manager.admit(context.session, requestBytes: context.request.body.count)
+        guard admission != .postponed else { return }
         let limit = context.limits.partitions
         let view = try FetchRequestView(
             UnsafeRawBufferPointer(context.request.body), version: context.version, maximumElements: limit)
@@ -25,7 +28,6 @@ enum FetchHandler {
         if !usesTopicIDs, context.request.body.count > 8 << 10 {
             try context.limits.check(nameBytes: nameBytes(in: view))
         }
-        let manager = context.shard.fetches
         let parameters = view.parameters
         let isFollower = parameters.replicaId >= 0
         // A refusal frees this memory instead of putting it back. That only makes the next fetch allocate it anew.
@@ -119,7 +121,8 @@ enum FetchHandler {
         let request = FetchRequest(
             reply: context.reply, options: options, limits: limits(parameters, context: context),
             sessionID: hasEnded ? 0 : fetchContext.id, isFull: isFull, rack: rack)
-        FetchOperation(request, context: fetchContext, session: context.session, manager: manager).start()
+        let operation = FetchOperation(request, context: fetchContext, session: context.session, manager: manager)
+        operation.start(hasTurn: admission == .admittedInTurn)
     }
 
     /// Moves a follower's connection to the shard that owns all partitions of its new session, if that is another one.

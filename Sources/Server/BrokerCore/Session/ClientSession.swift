@@ -50,6 +50,7 @@ package final class ClientSession: ConnectionHandler {
     /// When the client's next telemetry request is due, in milliseconds since 1970; nil if it has sent none.
     package var telemetryDueMs: Int64?
     var recentTopics = RecentTopics()
+    var fetchPace = FetchPace()
     var busy = BusyRequest()
     /// The produce request whose frame the connection holds between two of its turns.
     var postponedProduce: SlowProduce?

@@ -79,19 +79,28 @@ import Testing
 
     /// The spare context still has the memory of its last request, which may have named 8 MB of topics.
     @Test func theSpareContextIsNeverKept() {
-        var contexts = SessionlessContexts()
+        var contexts = SessionlessContexts(budgetOfShard: 100 << 20) { _ in }
         let spare = contexts.take(partitions: 1, connection: 1)
         contexts.release(spare)
         #expect(contexts.take(partitions: 2, connection: 1) !== spare)
     }
 
     @Test func aKeptContextCountsWithItsLargestRequestUntilItsConnectionEnds() {
-        var contexts = SessionlessContexts()
+        var chargedBytes = 0
+        var contexts = SessionlessContexts(budgetOfShard: 100 << 20) { chargedBytes += $0 }
         #expect(contexts.take(partitions: 20_000, connection: 1).isKept)
         #expect(contexts.take(partitions: 2, connection: 1).isKept)
         #expect(!contexts.take(partitions: 20_000, connection: 2).isKept)
+        #expect(chargedBytes == 20_000 * (FetchTarget.fixedMemoryBytes + 1))
         contexts.discard(of: 1)
+        #expect(chargedBytes == 0)
         #expect(contexts.take(partitions: 20_000, connection: 2).isKept)
+    }
+
+    @Test func keptContextsLeaveMostOfASmallBudget() {
+        var contexts = SessionlessContexts(budgetOfShard: 1 << 20) { _ in }
+        #expect(contexts.take(partitions: 500, connection: 1).isKept)
+        #expect(!contexts.take(partitions: 500, connection: 2).isKept)
     }
 }
 
