@@ -3,6 +3,16 @@ import MartletKafkaProtocol
 /// An API that this broker serves. A shard's `DispatchTable` determines both the dispatch of requests and the response
 /// to ApiVersions.
 package final class ServedApi {
+    /// Metadata, Fetch and ShareFetch are not among these, because their handlers know how much memory they need.
+    private static let descriptionsOfState: Set<ApiKey> = [
+        .consumerGroupDescribe, .describeAcls, .describeBalancer, .describeClientQuotas, .describeClientTelemetry,
+        .describeCluster, .describeConfigs, .describeDelegationToken, .describeElections, .describeGroups, .describeLag,
+        .describeLoad, .describeLogDirs, .describeProducers, .describeQuorum, .describeShareGroupOffsets,
+        .describeTopicPartitions, .describeTransactions, .describeUsage, .describeUserScramCredentials,
+        .listConfigResources, .listGroups, .listOffsets, .listPartitionReassignments, .listTransactions, .offsetFetch,
+        .shareGroupDescribe, .streamsGroupDescribe,
+    ]
+
     let key: ApiKey
     let versions: ClosedRange<Int16>
     /// Whether a small request can have a large response, whose size the handler does not know in advance.
@@ -18,8 +28,7 @@ package final class ServedApi {
     ) {
         self.key = key
         versions = key.row.versions
-        let isDescription = key.name.hasPrefix("Describe") || key.name.hasSuffix("Describe")
-        describesState = isDescription || key.name.hasPrefix("List") || key == .offsetFetch
+        describesState = Self.descriptionsOfState.contains(key)
         self.handle = handle
         self.refuse = refuse
     }
