@@ -16,7 +16,7 @@ public struct HTTPLimits: Sendable {
     public var bodyBytes = 64 << 20
     /// How long a connection may hold a large response or a body without progress. After that it is closed as soon as
     /// another one needs the memory.
-    public var stallTimeout = Interval.seconds(3)
+    public var stallTimeout = TransferProgress.usualStallTimeout
     /// How long a connection may make no progress, also between requests. Only whole seconds count.
     public var idleTimeout = Interval.seconds(30)
     /// How long a request's body may take to arrive.

@@ -2,14 +2,12 @@ import MartletRuntime
 
 /// The memory that connections hold for one purpose, such as the bodies of requests.
 ///
-/// While it exceeds its limit, a connection that needs more takes it from the *stalled* ones. Those have moved less than a
-/// thirty-second of what they hold within the stall timeout.
+/// While it exceeds its limit, a connection that needs more takes it from those whose `TransferProgress` says that they are stalled.
 struct HeldMemory<Connection: Hashable> {
     private struct Holder {
         var bytes = 0
-        /// When it has last made enough progress; nil while it waits for the server.
-        var progressedAt: MonotonicTime?
-        var bytesMovedSince = 0
+        /// nil while it waits for the server.
+        var progress: TransferProgress?
     }
 
     private let limit: Int
@@ -25,20 +23,18 @@ struct HeldMemory<Connection: Hashable> {
     var isExceeded: Bool { total > limit }
 
     mutating func add(_ bytes: Int, for connection: Connection, now: MonotonicTime) {
-        holders[connection, default: Holder(progressedAt: now)].bytes += bytes
+        holders[connection, default: Holder(progress: TransferProgress(now: now))].bytes += bytes
         total += bytes
     }
 
     /// Counts bytes that the peer has sent or taken.
     mutating func recordProgress(_ bytes: Int, of connection: Connection, now: MonotonicTime) {
-        guard var holder = holders[connection] else { return }
-        holder.bytesMovedSince += bytes
-        if holder.bytesMovedSince > holder.bytes / 32 { holder = Holder(bytes: holder.bytes, progressedAt: now) }
-        holders[connection] = holder
+        guard let heldBytes = holders[connection]?.bytes else { return }
+        holders[connection]?.progress?.record(movedBytes: bytes, heldBytes: heldBytes, now: now)
     }
 
     /// The peer has done its part, so the connection cannot stall any more.
-    mutating func stopWatching(_ connection: Connection) { holders[connection]?.progressedAt = nil }
+    mutating func stopWatching(_ connection: Connection) { holders[connection]?.progress = nil }
 
     mutating func release(_ connection: Connection) {
         let holder = holders.removeValue(forKey: connection)
@@ -49,8 +45,7 @@ struct HeldMemory<Connection: Hashable> {
     mutating func removeStalled(for claimant: Connection, now: MonotonicTime) -> [Connection] {
         guard isExceeded else { return [] }
         let stalled = holders.filter { connection, holder in
-            guard connection != claimant, let progressedAt = holder.progressedAt else { return false }
-            return now - progressedAt >= stallTimeout
+            connection != claimant && holder.progress?.isStalled(after: stallTimeout, now: now) == true
         }
         var removed: [Connection] = []
         for (connection, _) in stalled.sorted(by: { $0.value.bytes > $1.value.bytes }) where isExceeded {

@@ -1,13 +1,11 @@
 /// Closes the connections of one event loop that hold memory without progress, but only while others lack memory.
 ///
-/// A connection is watched while it is up to its peer to free its memory. It is *stalled* if it has moved less than a
-/// thirty-second of what it holds within its `stallTimeout`. So a slow peer that keeps going is left alone, and a byte now and then
-/// does not help.
+/// A connection is watched while it is up to its peer to free its memory. `TransferProgress` says when it is stalled.
 final class MemoryReclaimer {
     private struct Holder {
         let connection: Connection
-        /// When it has last made enough progress, and its `movedBytes` then.
-        var progressedAt: MonotonicTime
+        var progress: TransferProgress
+        /// The connection's `movedBytes` at the last check.
         var movedBytes: Int
     }
 
@@ -30,7 +28,8 @@ final class MemoryReclaimer {
             scheduleCheck()
         }
         connection.isWatchedForStalls = true
-        holders.append(Holder(connection: connection, progressedAt: eventLoop.now, movedBytes: connection.movedBytes))
+        let progress = TransferProgress(now: eventLoop.now)
+        holders.append(Holder(connection: connection, progress: progress, movedBytes: connection.movedBytes))
     }
 
     /// The timer runs exactly while there are holders.
@@ -54,14 +53,15 @@ final class MemoryReclaimer {
 
     private func recordProgress(of holder: inout Holder) {
         let connection = holder.connection
-        guard connection.movedBytes &- holder.movedBytes > connection.charged.total / 32 else { return }
-        holder.progressedAt = eventLoop.now
+        holder.progress.record(
+            movedBytes: connection.movedBytes &- holder.movedBytes, heldBytes: connection.charged.total,
+            now: eventLoop.now)
         holder.movedBytes = connection.movedBytes
     }
 
     private func isStalled(_ holder: Holder) -> Bool {
         guard let timeout = holder.connection.options.stallTimeout else { return false }
-        return eventLoop.now - holder.progressedAt >= timeout
+        return holder.progress.isStalled(after: timeout, now: eventLoop.now)
     }
 
     /// Closes the largest first, until there is ample room again.
