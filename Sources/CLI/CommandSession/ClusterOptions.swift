@@ -22,6 +22,7 @@ package struct ClusterOptions: ParsableArguments {
     package private(set) var settings = ClientSettings()
     /// The options that chose the cluster, as they are typed.
     private var choice = ""
+    private var defaultClientID = "martlet"
 
     package init() {}
 
@@ -57,13 +58,20 @@ package struct ClusterOptions: ParsableArguments {
         bootstrap = try BootstrapServers(text, from: source, settings: settings)
     }
 
+    /// The same options for a command that has to get into a broker at its limit of connections.
+    package var withReservedRoom: ClusterOptions {
+        var options = self
+        options.defaultClientID = InternalClientID.administration
+        return options
+    }
+
     /// Returns a command line that uses the same cluster, to suggest it to the user.
     package func hint(_ command: String) -> String { command + choice }
 
     /// The client's configuration for these options.
     package var clientConfiguration: ClientConfiguration {
         var configuration = ClientConfiguration(
-            bootstrapServers: bootstrap.endpoints, clientId: settings["client.id"] ?? "martlet")
+            bootstrapServers: bootstrap.endpoints, clientId: settings["client.id"] ?? defaultClientID)
         configuration.callTimeout = .seconds(Int64(timeout))
         configuration.connectTimeout = .seconds(Int64(min(timeout, 10)))
         return configuration

@@ -192,9 +192,8 @@ struct RequestChannel {
 extension RequestChannel {
     private mutating func negotiate(_ version: Int16, into writer: inout ByteWriter) {
         state = .negotiating(version: version)
-        var request = ApiVersionsRequest()
-        request.clientSoftwareName = "martlet"
-        request.clientSoftwareVersion = "1"
+        let software = ClientSoftware(proof: expectedBroker?.proof)
+        var request = ApiVersionsRequest(clientSoftwareName: software.name, clientSoftwareVersion: software.versionField)
         if let expectedBroker, version >= Self.identifyingApiVersionsVersion {
             request.clusterId = expectedBroker.clusterID
             request.nodeId = expectedBroker.nodeID

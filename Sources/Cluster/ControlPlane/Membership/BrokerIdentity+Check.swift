@@ -6,8 +6,9 @@ import MartletKafkaProtocol
 extension BrokerIdentity {
     /// Writes an ApiVersions request that any other broker refuses, with its length.
     func writeCheck(clientID: String, into writer: inout ByteWriter) {
+        let software = ClientSoftware(proof: proof)
         let request = ApiVersionsRequest(
-            clientSoftwareName: "martlet", clientSoftwareVersion: "1", clusterId: clusterID, nodeId: nodeID)
+            clientSoftwareName: software.name, clientSoftwareVersion: software.versionField, clusterId: clusterID, nodeId: nodeID)
         do throws(EncodeError) {
             writer.write(try request.frame(version: 5, correlationId: 0, clientId: clientID).finish().all)
         } catch {

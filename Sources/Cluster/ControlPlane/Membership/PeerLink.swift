@@ -13,6 +13,7 @@ final class PeerLink {
     struct Peer: Equatable {
         let id: NodeID
         let epoch: BrokerEpoch
+        let incarnation: UUID
         let address: HostPort
 
         /// - Parameter listener: the name of the listener for connections between brokers.
@@ -21,6 +22,7 @@ final class PeerLink {
             guard let endpoint else { return nil }
             id = broker.id
             epoch = broker.epoch
+            incarnation = broker.registration.incarnationId
             address = HostPort(host: endpoint.host, port: endpoint.port)
         }
     }
@@ -87,7 +89,7 @@ final class PeerLink {
     ) {
         self.peer = peer
         self.loop = loop
-        expectedBroker = cluster.broker(peer.id)
+        expectedBroker = cluster.broker(peer.id, incarnation: peer.incarnation)
         self.securer = securer
         self.judged = judged
         self.doubted = doubted

@@ -66,8 +66,9 @@ package final class RegistryReader {
         let term = SchemasTerm(
             topicID: entry.id, leader: route.leader, epoch: route.leaderEpoch,
             address: isHere ? nil : view.image.brokers[route.leader].flatMap(listeners.address))
-        if let address = term.address {
-            enter(term, RemoteSchemasLeader(term, at: address, in: view.context.identity, from: view.nodeID, links))
+        if let address = term.address, let broker = view.image.brokers[route.leader] {
+            let leader = view.context.identity.broker(broker.id, incarnation: broker.registration.incarnationId)
+            enter(term, RemoteSchemasLeader(term, at: address, expecting: leader, from: view.nodeID, links))
         } else {
             enter(term, isHere ? LocalSchemasLeader(term, on: route.shard, host) : nil)
         }

@@ -102,13 +102,12 @@ final class RemoteSchemasLeader: SchemasLeader {
     private let writing: BrokerConnection
 
     init(
-        _ term: SchemasTerm, at address: BrokerAddress, in cluster: ClusterIdentity, from node: NodeID,
+        _ term: SchemasTerm, at address: BrokerAddress, expecting leader: BrokerIdentity?, from node: NodeID,
         _ loop: any ClientLoop
     ) {
         self.term = term
         self.loop = loop
         let configuration = BrokerConnection.Configuration(clientId: "broker-\(node)-registry")
-        let leader = cluster.broker(term.leader)
         reading = BrokerConnection(
             endpoint: address, expecting: leader, loop: loop, configuration: configuration, seed: 0)
         writing = BrokerConnection(

@@ -10,7 +10,7 @@ import MartletRuntime
 package final class ConnectionAcceptor {
     private struct Candidate {
         let session: ClientSession
-        /// What refuses the connection unless it is a broker's.
+        /// What refuses the connection unless it is that of a broker or an administrator.
         let refusal: ConnectionLimits.Refusal
         let deadline: DeadlineToken
     }
@@ -26,10 +26,12 @@ package final class ConnectionAcceptor {
     private let loop: EventLoop
     private let brokerListeners: InterBrokerListeners
     private var limits: ConnectionLimits
-    private var reserve: BrokerReserve<Candidate>
+    private var reserve: ConnectionReserve<Candidate>
     private var acceptedCount: UInt64 = 0
     /// The number of refused connections that wait to be closed.
     private var delayedCount = 0
+    /// How many candidates the tick of that time has displaced. Their descriptors are open until it ends.
+    private var displaced = (tick: MonotonicTime.distantPast, count: 0)
 
     init(for manager: ConnectionManager, view: ClusterView) {
         self.manager = manager
@@ -38,10 +40,11 @@ package final class ConnectionAcceptor {
         refusals = RefusedConnectionMonitor(loop: loop)
         let configuration = view.configurationAtStart
         brokerListeners = InterBrokerListeners(configuration)
+        let reserve = ConnectionReserve<Candidate>(descriptors: view.context.connectionLimit)
+        self.reserve = reserve
         limits = ConnectionLimits(
-            configuration.network, maximum: view.context.connectionLimit,
+            configuration.network, maximum: view.context.connectionLimit - reserve.capacity,
             window: QuotaWindow(configuration.quotas.clients))
-        reserve = BrokerReserve(descriptors: view.context.connectionLimit)
     }
 
     /// Applies changed settings and quotas to new connections.
@@ -82,12 +85,10 @@ package final class ConnectionAcceptor {
     package func accept(_ handoff: ConnectionHandoff, on listener: ListenerInfo) {
         let isAdmitted = view.context.gate.admit(handoff)
         guard isAdmitted else { return }
-        // A single broker needs no reserve, but it can become part of a cluster while it runs.
-        limits.maximum = view.context.connectionLimit - (view.image.isShared ? reserve.capacity : 0)
         guard let refusal = limits.opened(handoff.peer, now: loop.now) else {
             return distribute(handoff, on: listener)
         }
-        if refusal != .bannedAddress, isUsedByBrokers(listener), !reserve.isFullOfBrokers {
+        if mayBeCandidate(on: listener, despite: refusal) {
             admitCandidate(handoff, on: listener, despite: refusal)
         } else {
             refuse(handoff, because: refusal)
@@ -122,6 +123,7 @@ package final class ConnectionAcceptor {
         switch seat {
         case .client: limits.closed(peer)
         case .broker: reserve.brokerDisconnected()
+        case .administrator(let ordinal): reserve.administratorDisconnected(ordinal)
         case .candidate(let ordinal):
             if let candidate = reserve.removeCandidate(ordinal) { dismiss(candidate) }
         }
@@ -129,10 +131,20 @@ package final class ConnectionAcceptor {
 
     // MARK: Candidates
 
+    private func mayBeCandidate(on listener: ListenerInfo, despite refusal: ConnectionLimits.Refusal) -> Bool {
+        guard refusal != .bannedAddress, listener.user == nil, !reserve.isFullOfBrokers else { return false }
+        guard refusal.isForLackOfRoom || isUsedByBrokers(listener) else { return false }
+        // Otherwise a burst of connections could take the descriptors of the logs for a moment.
+        return !reserve.isCrowded || displaced.tick != loop.now || displaced.count <= reserve.capacity / 8
+    }
+
     private func admitCandidate(
         _ handoff: ConnectionHandoff, on listener: ListenerInfo, despite refusal: ConnectionLimits.Refusal
     ) {
-        if let displaced = reserve.makeRoom() { dismiss(displaced) }
+        if let leaving = reserve.makeRoom() {
+            dismiss(leaving)
+            displaced = (tick: loop.now, count: displaced.tick == loop.now ? displaced.count + 1 : 1)
+        }
         acceptedCount += 1
         let state = SessionState(
             listener: listener, ordinal: acceptedCount, connectedAt: loop.wallTime,
@@ -143,12 +155,26 @@ package final class ConnectionAcceptor {
         reserve.add(candidate, ordinal: state.ordinal, host: handoff.peer.hostText)
     }
 
-    /// Keeps a candidate that has turned out to be a broker.
-    func confirmCandidate(_ session: ClientSession) {
-        guard let candidate = reserve.removeCandidate(session.identity.ordinal) else { return }
+    /// Gives a seat to a candidate that has shown whose it is, or refuses it.
+    ///
+    /// - Returns: whether the connection stays.
+    func decideOnCandidate(_ session: ClientSession, kind: PeerKind) -> Bool {
+        let ordinal = session.identity.ordinal
+        guard let candidate = reserve.candidate(ordinal) else { return false }
+        switch kind {
+        case .broker:
+            _ = reserve.removeCandidate(ordinal)
+            reserve.brokerConnected()
+            session.seat = .broker
+        case .administrator where candidate.refusal.isForLackOfRoom:
+            if let leaving = reserve.seatAdministrator(ordinal) { dismiss(leaving) }
+            session.seat = .administrator(ordinal: ordinal)
+        case .administrator, .client:
+            refuseCandidate(session)
+            return false
+        }
         loop.cancel(candidate.deadline)
-        reserve.brokerConnected()
-        session.seat = .broker
+        return true
     }
 
     /// Closes a candidate that has turned out to be a client, without a response.

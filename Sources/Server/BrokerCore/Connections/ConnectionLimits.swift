@@ -15,6 +15,9 @@ struct ConnectionLimits {
         /// at once.
         case quota(delay: Interval)
 
+        /// Whether the refusal lasts until other connections end. After the others, a client gets in by trying again.
+        var isForLackOfRoom: Bool { self == .total || self == .address }
+
         var limit: ConnectionLimit {
             switch self {
             case .total: .total
@@ -33,7 +36,7 @@ struct ConnectionLimits {
     /// The rate of new connections, by address; for the quotas.
     private var rates: QuotaUsage<String>
     /// The most connections in all, even if `max.connections` is higher.
-    var maximum: Int
+    private let maximum: Int
     private var total = 0
     private var byAddress: [String: Int] = [:]
     /// How many connections the rate limit allows at this moment. Grows with time, up to the connections of one second.

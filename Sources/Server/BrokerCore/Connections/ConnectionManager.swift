@@ -1,7 +1,5 @@
-import MartletAuthorization
 import MartletBytes
 import MartletConfiguration
-import MartletKafkaConnections
 import MartletLogging
 import MartletMetadata
 import MartletRuntime
@@ -10,10 +8,7 @@ import MartletTLS
 
 /// The connections of one shard, from the beginning to the end of their sessions.
 package final class ConnectionManager {
-    /// A client that holds memory without progress for so long is closed when others need the memory.
-    private static let stallTimeout = Interval.seconds(3)
-
-    private let view: ClusterView
+    let view: ClusterView
     let environment: SessionEnvironment
     private let server: RequestDispatcher
     let logins: LoginManager
@@ -101,6 +96,7 @@ package final class ConnectionManager {
         session.seat = state.seat
         session.usage.activity.connectedAt = state.connectedAt
         session.usage.software = state.software
+        if state.isBroker { session.peerKind = .broker }
         if let user = listener.user { session.identity.access.impersonate(user, at: connection.peer) }
         handshakes.opened(session)
         guard let authenticator else { return session }
@@ -112,33 +108,6 @@ package final class ConnectionManager {
         return session
     }
 
-    /// Finds out by one of its first requests whether a connection is another broker's.
-    ///
-    /// Any client can use a broker's client id. So the user also needs the permission that followers have.
-    ///
-    /// - Returns: false if the request must not be served, because the connection is refused.
-    func identifyPeer(of session: ClientSession, by head: RequestHead, isLoggedIn: Bool) -> Bool {
-        guard isLoggedIn else {
-            guard case .candidate = session.seat, head.clientID != InternalClientID.login else { return true }
-            acceptor.refuseCandidate(session)
-            return false
-        }
-        let isBroker =
-            acceptor.isUsedByBrokers(session.identity.listener) && InternalClientID.isOfBroker(head.clientID)
-            && session.identity.access.sees(.clusterAction, on: .cluster)
-        if case .candidate = session.seat {
-            guard isBroker else {
-                acceptor.refuseCandidate(session)
-                return false
-            }
-            acceptor.confirmCandidate(session)
-        }
-        session.isPeerIdentified = true
-        session.connection.isExemptFromBudget = isBroker
-        session.connection.takesTurns = !isBroker
-        return true
-    }
-
     // MARK: Moving and closing
 
     /// Moves a connection to another shard, which serves the present request from its beginning. The client keeps its login, but
@@ -148,6 +117,8 @@ package final class ConnectionManager {
     func move(_ session: ClientSession, to shard: ShardIndex) -> Bool {
         // On the other shard, a new login would give an impersonating connection the broker's own permissions back.
         guard !session.identity.access.isImpersonating else { return false }
+        // The first shard has to be able to displace it.
+        if case .administrator = session.seat { return false }
         // A produce with acks=0 may still be refused, which has to close the connection.
         guard session.usage.activity.writes.isEmpty else { return false }
         let resume = session.postpone()
@@ -197,7 +168,7 @@ package final class ConnectionManager {
         options.firstFrameTimeout = network.firstRequestTimeout.map { .milliseconds($0) }
         options.frameProgressTimeout = network.requestProgressTimeout.map { .milliseconds($0) }
         options.slowFrameTime = ConnectionOptions.usualSlowFrameTime
-        options.stallTimeout = ConnectionManager.stallTimeout
+        options.stallTimeout = TransferProgress.usualStallTimeout
         if listener.securityProtocol.usesTLS { options.secureTransport = { TLSTransport($0) } }
         return options
     }

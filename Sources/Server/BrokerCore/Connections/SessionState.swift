@@ -1,3 +1,4 @@
+import MartletKafkaConnections
 import MartletRuntime
 
 /// What a shard needs to open the session of a connection. A new connection has only its listener and its place in the order of
@@ -12,7 +13,9 @@ struct SessionState: Sendable {
     /// nil until the client has logged in by SASL.
     private(set) var saslLogin: SaslAuthenticator.OpenLogin?
     /// See `ClientUsage.software`.
-    private(set) var software: String?
+    private(set) var software: ClientSoftware?
+    /// Whether the peer has proved that it is another broker.
+    private(set) var isBroker = false
 
     init(listener: ListenerInfo, ordinal: UInt64, connectedAt: WallTime, seat: ConnectionSeat) {
         self.seat = seat
@@ -29,5 +32,6 @@ struct SessionState: Sendable {
         login = identity.login
         saslLogin = (session.server as? SaslAuthenticator)?.openLogin
         software = session.usage.software
+        isBroker = session.peerKind == .broker
     }
 }

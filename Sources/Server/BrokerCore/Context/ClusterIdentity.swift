@@ -17,7 +17,10 @@ package final class ClusterIdentity: Sendable {
     }
 
     /// What a connection to a broker of this cluster has to reach; nil before the id is set.
-    package func broker(_ node: NodeID) -> BrokerIdentity? {
-        known.withLock { $0 }.map { BrokerIdentity(clusterID: $0, nodeID: node.rawValue) }
+    ///
+    /// - Parameter incarnation: from that broker's registration.
+    package func broker(_ node: NodeID, incarnation: UUID) -> BrokerIdentity? {
+        guard let id = known.withLock({ $0 }) else { return nil }
+        return BrokerIdentity(clusterID: id, nodeID: node.rawValue, proof: BrokerProof.text(for: incarnation))
     }
 }

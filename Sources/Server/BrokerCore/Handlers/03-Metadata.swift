@@ -2,6 +2,7 @@ import MartletAuthorization
 import MartletBytes
 import MartletConfiguration
 import MartletController
+import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletMetadata
@@ -31,7 +32,7 @@ final class MetadataHandler {
         self.request = request
         self.context = context
         view = ClientsView(context)
-        isOwnClient = context.session.usage.software?.hasPrefix("martlet ") == true
+        isOwnClient = context.session.usage.software?.isMartlet == true
     }
 
     static func handle(_ context: RequestContext) throws {

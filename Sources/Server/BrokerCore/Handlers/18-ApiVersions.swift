@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletController
+import MartletKafkaConnections
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletPartitions
@@ -14,10 +15,10 @@ enum ApiVersionsHandler {
             context.respond(ApiVersionsResponse(errorCode: error))
             return
         }
-        context.session.usage.software =
-            context.version >= 3 ? "\(body.clientSoftwareName) \(body.clientSoftwareVersion)" : nil
+        let software = ClientSoftware(name: body.clientSoftwareName, versionField: body.clientSoftwareVersion)
+        context.session.usage.software = context.version >= 3 ? software : nil
         let dispatch = context.shard.dispatch
-        let isMartlet = body.clientSoftwareName == "martlet"
+        let isMartlet = software.isMartlet
         let apis = isMartlet ? dispatch.advertisedApis : dispatch.advertisedKafkaApis
         var response = ApiVersionsResponse(apiKeys: apis)
         if context.version >= 3 { addFeatures(of: context.image, to: &response, version: context.version) }

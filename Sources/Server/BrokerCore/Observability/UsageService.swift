@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletKafkaConnections
 import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletLogStorage
@@ -127,7 +128,7 @@ package final class UsageService: ShardService {
         let activity = session.usage.activity
         let (bytesIn, bytesOut) = activity.bytes
         var client = DescribeUsageResponse.ConnectedClient(
-            clientId: activity.clientID, software: session.usage.software?.clippedForAudit,
+            clientId: activity.clientID, software: session.usage.software?.description.clippedForAudit,
             principal: access.login.principal.description.clippedForAudit, host: access.host, port: access.peer.port,
             listener: access.listener, connectedMs: activity.connectedAt.timestamp, requests: activity.requests,
             bytesIn: bytesIn, bytesOut: bytesOut, rates: activity.rates, writes: activity.writes.names.sorted(),

@@ -12,6 +12,7 @@ package final class PeerConnections {
     private struct Registration: Equatable {
         let node: NodeID
         let epoch: BrokerEpoch
+        let incarnation: UUID
         let address: BrokerAddress
     }
 
@@ -95,14 +96,15 @@ package final class PeerConnections {
 
     private func usableRegistration(of broker: BrokerImage?) -> Registration? {
         guard !hasEnded, let broker, !broker.isFenced, let address = listeners.address(of: broker) else { return nil }
-        return Registration(node: broker.id, epoch: broker.epoch, address: address)
+        return Registration(node: broker.id, epoch: broker.epoch, incarnation: broker.registration.incarnationId, address: address)
     }
 
     private func connection(of peer: Peer) -> BrokerConnection {
         if let idle = peer.connections.first(where: { $0.load == 0 }) { return idle }
         guard peer.connections.count < connectionsPerBroker else { return peer.connections[0] }
+        let expected = cluster.broker(peer.registration.node, incarnation: peer.registration.incarnation)
         let connection = BrokerConnection(
-            endpoint: peer.registration.address, expecting: cluster.broker(peer.registration.node), loop: loop,
+            endpoint: peer.registration.address, expecting: expected, loop: loop,
             configuration: .init(clientId: clientID),
             seed: UInt64(peer.connections.count))
         peer.connections.append(connection)

@@ -120,19 +120,20 @@ final class RepairManager {
             let wanted = FetchPartition(
                 index: partition.id.partition, fetchOffset: offset, partitionMaxBytes: RepairManager.fetchBytes)
             let deadline = loop.now + RepairManager.timeout
-            connection(to: broker.id, at: address).fetch(partition.key, wanted: wanted, deadline: deadline) {
+            connection(to: broker, at: address).fetch(partition.key, wanted: wanted, deadline: deadline) {
                 [self] header, batches in
                 if !hasEnded { completion(batches, header.highWatermark) }
             }
         }
     }
 
-    private func connection(to broker: NodeID, at address: BrokerAddress) -> BrokerConnection {
-        if let open = connections[broker] { return open }
+    private func connection(to broker: BrokerImage, at address: BrokerAddress) -> BrokerConnection {
+        if let open = connections[broker.id] { return open }
+        let expected = cluster.broker(broker.id, incarnation: broker.registration.incarnationId)
         let connection = BrokerConnection(
-            endpoint: address, expecting: cluster.broker(broker), loop: loop,
+            endpoint: address, expecting: expected, loop: loop,
             configuration: .init(clientId: "broker-\(node)-repair"), seed: 0)
-        connections[broker] = connection
+        connections[broker.id] = connection
         return connection
     }
 

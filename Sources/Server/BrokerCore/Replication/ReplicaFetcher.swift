@@ -14,6 +14,7 @@ final class ReplicaFetcher {
         var address: BrokerAddress
         /// The epoch of the leader's registration.
         var epoch: BrokerEpoch
+        var incarnation: UUID
         /// The epoch of this broker's registration. Only with the current one can it join the in-sync replicas.
         var ownEpoch: BrokerEpoch
     }
@@ -90,8 +91,9 @@ final class ReplicaFetcher {
         configuration.reconnectBackoff = FetchPlan.firstBackoff
         configuration.reconnectBackoffMaximum = environment.plan.maximumBackoff
         configuration.staysConnected = true
+        let expected = environment.cluster.broker(leader, incarnation: destination.incarnation)
         let connection = BrokerConnection(
-            endpoint: destination.address, expecting: environment.cluster.broker(leader), loop: loop,
+            endpoint: destination.address, expecting: expected, loop: loop,
             configuration: configuration,
             seed: UInt64(bitPattern: destination.epoch.rawValue))
         connection.onReady = { [weak self] in

@@ -1,10 +1,11 @@
+import MartletKafkaConnections
 import MartletQuotas
 import MartletRuntime
 
 /// What the connection knows of the client that has sent the request.
 extension RequestContext {
     /// The name and the version of the client's library, with a space between them; nil if it has not sent them.
-    package var clientSoftware: String? { session.usage.software }
+    package var clientSoftware: String? { session.usage.software?.description }
 
     package var clientHost: String { access.host }
 

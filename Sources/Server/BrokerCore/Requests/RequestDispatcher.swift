@@ -27,9 +27,9 @@ final class RequestDispatcher: RequestServer {
         _ head: RequestHead, cursor: inout ByteCursor, frame: UnsafeMutableRawBufferPointer,
         session: ClientSession, isMeasured: Bool
     ) {
-        if !session.isPeerIdentified, let connections = shard.connections {
+        if session.peerKind == nil, let connections = shard.connections {
             // Only the requests of a login are not measured.
-            let isAdmitted = connections.identifyPeer(of: session, by: head, isLoggedIn: isMeasured)
+            let isAdmitted = connections.identifyPeer(of: session, by: head, rest: cursor, isLoggedIn: isMeasured)
             guard isAdmitted else { return }
         }
         guard let api = dispatch[head.apiKey] else {

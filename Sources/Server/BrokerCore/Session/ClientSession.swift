@@ -41,8 +41,13 @@ package final class ClientSession: ConnectionHandler {
     package var identity: SessionIdentity
     package private(set) var isClosed = false
     var seat = ConnectionSeat.client
-    /// Whether it is known if the peer is a client or a broker.
-    var isPeerIdentified = false
+    /// nil until the first request after the login.
+    var peerKind: PeerKind? {
+        didSet {
+            connection.isExemptFromBudget = peerKind == .broker
+            connection.takesTurns = peerKind != .broker
+        }
+    }
     var order = RequestOrder()
     private(set) var produces = ProduceQueue()
     var usage = ClientUsage()

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletKafkaConnections
 import MartletKafkaProtocol
 import MartletMetadata
 import MartletQuotas
@@ -13,7 +14,7 @@ struct ClientUsage {
     /// The quotas of the client ID in the last request.
     private var limits: ClientLimits?
     /// The client's library and its version, as sent in ApiVersions; nil if the client has not sent them.
-    var software: String?
+    var software: ClientSoftware?
     var activity = ClientActivity()
 
     /// Begins to measure a request if a quota applies to its client.

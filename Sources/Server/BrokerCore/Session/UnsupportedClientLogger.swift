@@ -1,3 +1,4 @@
+import MartletKafkaConnections
 import MartletLogging
 import MartletRuntime
 
@@ -64,7 +65,7 @@ extension ClientSession {
         let client = UnsupportedClientLogger.Client(
             feature: feature, host: connection.peer.hostText,
             id: String(clientID.prefix(ClientSession.longestClientID)),
-            software: usage.software)
+            software: usage.software?.description)
         environment.warn(client)
     }
 }

@@ -8,7 +8,7 @@ import Testing
     private let start = MonotonicTime(nanoseconds: 0)
 
     @Test func aFloodDisplacesItsOwnCandidates() {
-        var reserve = BrokerReserve<String>(descriptors: 16)
+        var reserve = ConnectionReserve<String>(descriptors: 16)
         reserve.add("broker", ordinal: 0, host: "10.0.0.1")
         var displaced: [String?] = []
         for number in UInt64(1)...5 {
@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test func brokersKeepTheirRoom() {
-        var reserve = BrokerReserve<String>(descriptors: 16)
+        var reserve = ConnectionReserve<String>(descriptors: 16)
         for _ in 0..<3 { reserve.brokerConnected() }
         reserve.add("silent", ordinal: 1, host: "10.0.0.7")
         #expect(reserve.makeRoom() == "silent")
@@ -28,6 +28,22 @@ import Testing
         #expect(reserve.isFullOfBrokers)
         reserve.brokerDisconnected()
         #expect(!reserve.isFullOfBrokers)
+    }
+
+    @Test func administratorsDisplaceEachOtherAndLeaveRoomForBrokers() {
+        var reserve = ConnectionReserve<String>(descriptors: 16)
+        var displaced: [String?] = []
+        for number in UInt64(1)...4 {
+            #expect(reserve.makeRoom() == nil)
+            reserve.add("admin \(number)", ordinal: number, host: "10.0.0.7")
+            displaced.append(reserve.seatAdministrator(number))
+        }
+        #expect(displaced == [nil, nil, "admin 1", "admin 2"])
+        for _ in 0..<2 { reserve.brokerConnected() }
+        #expect(reserve.makeRoom() == "admin 3")
+        reserve.brokerConnected()
+        reserve.administratorDisconnected(4)
+        #expect(!reserve.isCrowded)
     }
 
     @Test func anAddressIsLoggedOnceAMinuteWithAllItsRefusals() {

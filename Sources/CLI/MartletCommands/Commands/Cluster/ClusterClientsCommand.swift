@@ -28,7 +28,7 @@ struct ClusterClientsCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        try ClusterSession.run(connection) { session in
+        try ClusterSession.run(connection.withReservedRoom) { session in
             session.admin.usage.clients(of: topic, withInternal: self.internal) { result in
                 switch result {
                 case .failure(let error) where error.code == .unsupportedVersion:

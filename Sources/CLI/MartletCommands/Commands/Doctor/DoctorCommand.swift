@@ -56,7 +56,7 @@ struct DoctorCommand: ParsableCommand {
             diagnosis.examineHere(data: broker.data, hasOptions: !broker.isEmpty) { try broker.configurationInput() }
         }
         if namesCluster {
-            var connection = ClusterOptions()
+            var connection = ClusterOptions().withReservedRoom
             connection.commandConfig = commandConfig
             connection.profile = profile
             connection.timeout = timeout
