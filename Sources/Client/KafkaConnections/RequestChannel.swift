@@ -193,7 +193,8 @@ extension RequestChannel {
     private mutating func negotiate(_ version: Int16, into writer: inout ByteWriter) {
         state = .negotiating(version: version)
         let software = ClientSoftware(proof: expectedBroker?.proof)
-        var request = ApiVersionsRequest(clientSoftwareName: software.name, clientSoftwareVersion: software.versionField)
+        var request = ApiVersionsRequest(
+            clientSoftwareName: software.name, clientSoftwareVersion: software.versionField)
         if let expectedBroker, version >= Self.identifyingApiVersionsVersion {
             request.clusterId = expectedBroker.clusterID
             request.nodeId = expectedBroker.nodeID

@@ -67,6 +67,8 @@ struct MetricsRoute: Sendable {
             responder.respond(.text("The broker is starting.\n", status: .serviceUnavailable))
             return
         }
+        let isReserved = responder.reserveUsualMemoryOrRefuse()
+        guard isReserved else { return }
         metrics { outcome in
             switch outcome {
             case .success(let text):

@@ -15,8 +15,6 @@ final class Conversation {
 
     /// How many bytes beyond the limit of a body are still read, so that the request can get a response.
     private static let maximumOverflow = 16 << 20
-    /// A body of up to so many bytes is never refused for lack of memory.
-    private static let smallBodyBytes = 64 << 10
 
     private let core: ServerCore
     private let target: String
@@ -90,32 +88,32 @@ final class Conversation {
         }
         body.append(contentsOf: bytes)
         let hasRoom = core.holdBody(bytes: bytes.count, of: connection)
-        if hasRoom || body.count <= Conversation.smallBodyBytes { return true }
+        if hasRoom || body.count <= HTTPLimits.smallBodyBytes { return true }
         core.reportLackOfMemory(for: connection.peer)
         return false
     }
 
     private func dispatch(_ request: HTTPRequest, to route: HTTPRoute, _ connection: LibraryConnection) -> Bool {
-        let exchange = Exchange(descriptor: connection.descriptor)
+        let resource = ResponseSizes.Resource(method: request.method, path: request.target.segments)
+        let exchange = Exchange(descriptor: connection.descriptor, resource: resource, peer: request.peer)
         guard core.began(exchange) else { return refuse(.serviceUnavailable, connection) }
         state = .dispatched(exchange)
         core.isAtWork(connection, true)
         if !body.isEmpty { core.receivedWholeBody(of: connection) }
-        route.handler(request, HTTPResponder(exchange))
+        route.handler(request, HTTPResponder(exchange, core: core))
         return sendResponse(of: exchange, connection)
     }
 
     private func sendResponse(of exchange: Exchange, _ connection: LibraryConnection) -> Bool {
         guard var response = exchange.popResponse(orSuspend: connection) else { return true }
-        if case .bytes(let body) = response.body, body.count > Conversation.smallBodyBytes {
-            let hasRoom = core.holdResponse(bytes: body.count, of: connection)
-            if hasRoom {
-                return connection.send(response, closing: core.isStopping) { [core] count in
-                    core.sent(bytes: count, to: connection)
-                }
+        switch core.hold(response, of: exchange, on: connection) {
+        case .small: break
+        case .held:
+            return connection.send(response, closing: core.isStopping) { [core] count in
+                core.sent(bytes: count, to: connection)
             }
-            core.reportLackOfMemory(for: connection.peer)
-            response = core.routes.refusal(.serviceUnavailable, "Too many large responses are being sent.")
+        case .lacksMemory:
+            response = core.refuseForLackOfMemory(exchange)
             isResponseReplaced = true
         }
         return connection.send(response, closing: core.isStopping)

@@ -1,4 +1,5 @@
 import CMartletMicrohttpd
+import MartletRuntime
 import Synchronization
 
 /// Accepts the response to one request, at once or later, from any thread. Until then the connection is suspended, and
@@ -6,8 +7,12 @@ import Synchronization
 /// status 500.
 public final class HTTPResponder: Sendable {
     private let exchange: Exchange
+    private let core: ServerCore
 
-    init(_ exchange: Exchange) { self.exchange = exchange }
+    init(_ exchange: Exchange, core: ServerCore) {
+        self.exchange = exchange
+        self.core = core
+    }
 
     deinit { exchange.respond(.text("No response was given.\n", status: .internalServerError)) }
 
@@ -18,6 +23,21 @@ public final class HTTPResponder: Sendable {
     @discardableResult
     public func respond(_ response: HTTPResponse, completion: (@Sendable (_ wasSent: Bool) -> Void)? = nil) -> Bool {
         exchange.respond(response, completion: completion)
+    }
+
+    /// Counts memory for a response that is being made and can be shortened, before the response grows to `bytes`.
+    ///
+    /// - Returns: false if there is no room. There always is for a small response, and for what was reserved before.
+    public func reserveMemory(bytes: Int) -> Bool { core.reserve(bytes: bytes, for: exchange) }
+
+    /// Counts memory for a response that cannot be shortened, before it is made. Its size is estimated from the last responses
+    /// for the same method and path.
+    ///
+    /// - Returns: false if there is no room. The request has got status 503 then.
+    public func reserveUsualMemoryOrRefuse() -> Bool {
+        let isReserved = reserveMemory(bytes: core.usualResponseBytes(of: exchange))
+        if !isReserved { respond(core.refuseForLackOfMemory(exchange)) }
+        return isReserved
     }
 
     /// Whether the request has no response yet, and its client has not closed its side of the connection.
@@ -37,11 +57,17 @@ final class Exchange: Sendable {
         case ended
     }
 
+    let resource: ResponseSizes.Resource
+    let peer: SocketAddress?
     private let state = Mutex(State.awaited)
     /// The socket. The library closes it only after the exchange has ended.
     private let descriptor: Int32
 
-    init(descriptor: Int32) { self.descriptor = descriptor }
+    init(descriptor: Int32, resource: ResponseSizes.Resource, peer: SocketAddress?) {
+        self.descriptor = descriptor
+        self.resource = resource
+        self.peer = peer
+    }
 
     var isAwaited: Bool {
         state.withLock { state in

@@ -14,13 +14,15 @@ struct HeldMemory<Connection: Hashable> {
     private let stallTimeout: Interval
     private var holders: [Connection: Holder] = [:]
     private var total = 0
+    /// Memory that no connection holds yet, because the server is still making its content.
+    var reservedBytes = 0
 
     init(limit: Int, stallTimeout: Interval) {
         self.limit = limit
         self.stallTimeout = stallTimeout
     }
 
-    var isExceeded: Bool { total > limit }
+    var isExceeded: Bool { total + reservedBytes > limit }
 
     mutating func add(_ bytes: Int, for connection: Connection, now: MonotonicTime) {
         holders[connection, default: Holder(progress: TransferProgress(now: now))].bytes += bytes
@@ -42,7 +44,7 @@ struct HeldMemory<Connection: Hashable> {
     }
 
     /// Releases stalled connections, the largest first, until the limit is kept. The caller has to close them.
-    mutating func removeStalled(for claimant: Connection, now: MonotonicTime) -> [Connection] {
+    mutating func removeStalled(for claimant: Connection?, now: MonotonicTime) -> [Connection] {
         guard isExceeded else { return [] }
         let stalled = holders.filter { connection, holder in
             connection != claimant && holder.progress?.isStalled(after: stallTimeout, now: now) == true

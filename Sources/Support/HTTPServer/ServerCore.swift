@@ -19,9 +19,27 @@ final class ServerCore: Sendable {
         var exchanges: [ObjectIdentifier: Exchange] = [:]
         var statistics = HTTPStatistics()
         var responses: HeldMemory<LibraryConnection>
+        /// The bytes that are reserved in `responses`, for each exchange whose response is not being sent yet.
+        var reservations: [ObjectIdentifier: Int] = [:]
+        var responseSizes = ResponseSizes()
         var bodies: HeldMemory<LibraryConnection>
         /// Signalled when the last exchange has ended.
         var idle: Rendezvous<Void>?
+
+        /// Returns the bytes that were reserved.
+        @discardableResult
+        mutating func endReservation(of exchange: Exchange) -> Int {
+            let bytes = reservations.removeValue(forKey: ObjectIdentifier(exchange)) ?? 0
+            responses.reservedBytes -= bytes
+            return bytes
+        }
+    }
+
+    enum ResponseMemory {
+        /// The response does not count.
+        case small
+        case held
+        case lacksMemory
     }
 
     private let state: Mutex<State>
@@ -52,16 +70,52 @@ final class ServerCore: Sendable {
 
     // MARK: Memory
 
-    /// Counts the body of a large response, until `releaseMemory`. Returns false if there are too many already.
-    func holdResponse(bytes: Int, of connection: LibraryConnection) -> Bool {
-        let now = MonotonicTime.current()
+    /// Raises what is reserved for the response of an exchange to `bytes`. Returns false if there is no room.
+    func reserve(bytes: Int, for exchange: Exchange) -> Bool {
+        guard bytes > HTTPLimits.smallBodyBytes else { return true }
         return state.withLock { state in
-            let stalled = state.responses.removeStalled(for: connection, now: now)
-            close(stalled, in: state.connections)
-            guard !state.responses.isExceeded else { return false }
-            state.responses.add(bytes, for: connection, now: now)
+            // Without an entry the request has had a response, and a further one would be dropped.
+            guard let reserved = state.reservations[ObjectIdentifier(exchange)], bytes > reserved else { return true }
+            let hasRoom = makeRoomForResponse(in: &state)
+            guard hasRoom else { return false }
+            state.reservations[ObjectIdentifier(exchange)] = bytes
+            state.responses.reservedBytes += bytes - reserved
             return true
         }
+    }
+
+    func usualResponseBytes(of exchange: Exchange) -> Int {
+        state.withLock { $0.responseSizes.estimate(for: exchange.resource) }
+    }
+
+    /// Counts the body of a large response in place of its reservation, until `releaseMemory`. One that has a reservation always gets
+    /// its memory.
+    func hold(_ response: HTTPResponse, of exchange: Exchange, on connection: LibraryConnection) -> ResponseMemory {
+        state.withLock { state in
+            let reservedBytes = state.endReservation(of: exchange)
+            guard case .bytes(let body) = response.body else { return .small }
+            if response.status == .ok { state.responseSizes.record(bytes: body.count, of: exchange.resource) }
+            guard body.count > HTTPLimits.smallBodyBytes else { return .small }
+            if reservedBytes == 0 {
+                let hasRoom = makeRoomForResponse(in: &state)
+                guard hasRoom else { return .lacksMemory }
+            }
+            state.responses.add(body.count, for: connection, now: .current())
+            return .held
+        }
+    }
+
+    /// Closes stalled connections if that is needed. Returns whether there is room then.
+    private func makeRoomForResponse(in state: inout State) -> Bool {
+        let stalled = state.responses.removeStalled(for: nil, now: .current())
+        close(stalled, in: state.connections)
+        return !state.responses.isExceeded
+    }
+
+    /// Reports the client, and returns its response.
+    func refuseForLackOfMemory(_ exchange: Exchange) -> HTTPResponse {
+        reportLackOfMemory(for: exchange.peer)
+        return routes.refusal(.serviceUnavailable, "Too many large responses are being sent.")
     }
 
     func sent(bytes: Int, to connection: LibraryConnection) {
@@ -143,6 +197,7 @@ final class ServerCore: Sendable {
             guard !state.isStopping else { return false }
             state.statistics.requests += 1
             state.exchanges[ObjectIdentifier(exchange)] = exchange
+            state.reservations[ObjectIdentifier(exchange)] = 0
             return true
         }
     }
@@ -150,6 +205,7 @@ final class ServerCore: Sendable {
     func ended(_ exchange: Exchange) {
         let idle = state.withLock { (state) -> Rendezvous<Void>? in
             state.exchanges.removeValue(forKey: ObjectIdentifier(exchange))
+            state.endReservation(of: exchange)
             return state.exchanges.isEmpty ? state.idle : nil
         }
         idle?.put(())

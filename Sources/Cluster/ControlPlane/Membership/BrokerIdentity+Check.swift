@@ -8,7 +8,8 @@ extension BrokerIdentity {
     func writeCheck(clientID: String, into writer: inout ByteWriter) {
         let software = ClientSoftware(proof: proof)
         let request = ApiVersionsRequest(
-            clientSoftwareName: software.name, clientSoftwareVersion: software.versionField, clusterId: clusterID, nodeId: nodeID)
+            clientSoftwareName: software.name, clientSoftwareVersion: software.versionField, clusterId: clusterID,
+            nodeId: nodeID)
         do throws(EncodeError) {
             writer.write(try request.frame(version: 5, correlationId: 0, clientId: clientID).finish().all)
         } catch {

@@ -11,6 +11,8 @@ import MartletSchemaRegistry
 struct RegistryCaller: Sendable {
     let request: HTTPRequest
     let peer: SocketAddress
+    /// Reserves memory for the response. If it returns false, the request has been refused.
+    let reserveMemoryOrRefuse: @Sendable () -> Bool
 }
 
 /// Logs the senders of requests in, gives the requests their permissions, and audits them. Belongs to shard 0.
@@ -48,6 +50,8 @@ final class RegistryAuthenticator {
             switch outcome {
             case .failure(let refusal): completion(RegistryResponse(RegistryError(refusing: refusal)))
             case .success(let identity):
+                let isReserved = caller.reserveMemoryOrRefuse()
+                guard isReserved else { return }
                 let login = identity.login
                 let user = RegistryUser(
                     requester: login.requester(at: caller.peer), client: logins.client(login.principal, at: caller.peer)

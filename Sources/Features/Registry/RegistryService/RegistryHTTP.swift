@@ -39,7 +39,7 @@ final class RegistryHTTP: Sendable {
         for method in [HTTPMethod.get, .post, .put, .delete] {
             routes.add(method, "/{path...}", maximumBodyBytes: Self.maximumBodyBytes) { [self] request, responder in
                 guard let peer = request.peer else { return }
-                let caller = RegistryCaller(request: request, peer: peer)
+                let caller = RegistryCaller(request: request, peer: peer) { responder.reserveUsualMemoryOrRefuse() }
                 let accepted = request.headers["Accept"]
                 let request = RegistryRequest(
                     method: method.rawValue, segments: request.target.segments,
@@ -66,6 +66,8 @@ final class RegistryHTTP: Sendable {
         do throws(RegistryError) {
             let operation = try RegistryOperation(request)
             if operation.kind == .lookup, let image = image.current {
+                let isReserved = caller.reserveMemoryOrRefuse()
+                guard isReserved else { return }
                 let decision = operation.decide(over: image, parser)
                 if decision.isFinal { return completion(decision.response) }
             }

@@ -96,7 +96,8 @@ package final class PeerConnections {
 
     private func usableRegistration(of broker: BrokerImage?) -> Registration? {
         guard !hasEnded, let broker, !broker.isFenced, let address = listeners.address(of: broker) else { return nil }
-        return Registration(node: broker.id, epoch: broker.epoch, incarnation: broker.registration.incarnationId, address: address)
+        return Registration(
+            node: broker.id, epoch: broker.epoch, incarnation: broker.registration.incarnationId, address: address)
     }
 
     private func connection(of peer: Peer) -> BrokerConnection {

@@ -128,7 +128,8 @@ final class ReplicaFetcherManager {
         guard let broker = image.brokers[leader], !broker.isFenced else { return nil }
         guard let address = listeners.address(of: broker) else { return nil }
         let ownEpoch = image.brokers[environment.node]?.epoch ?? .unknown
-        return ReplicaFetcher.Destination(address: address, epoch: broker.epoch, incarnation: broker.registration.incarnationId, ownEpoch: ownEpoch)
+        return ReplicaFetcher.Destination(
+            address: address, epoch: broker.epoch, incarnation: broker.registration.incarnationId, ownEpoch: ownEpoch)
     }
 }
 

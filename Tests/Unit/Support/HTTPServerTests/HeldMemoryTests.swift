@@ -1,4 +1,5 @@
 import MartletRuntime
+import Synchronization
 import Testing
 
 @testable import MartletHTTPServer
@@ -46,6 +47,43 @@ struct HeldMemoryTests {
         #expect(try other.response().body == content)
         #expect(refusals.take() == [HTTPRefusals.Client(host: "127.0.0.1", limit: .memory): 1])
         withExtendedLifetime(deaf) {}
+    }
+
+    @Test func aResponseCountsBeforeItIsBuilt() throws {
+        var limits = HTTPLimits()
+        limits.unsentBytes = 1 << 20
+        let builtCount = Atomic(0)
+        let waiting = Mutex<HTTPResponder?>(nil)
+        let hasReserved = try Rendezvous<Bool>()
+        var routes = HTTPRoutes()
+        routes.add(.get, "/list") { _, responder in
+            guard responder.reserveUsualMemoryOrRefuse() else { return }
+            builtCount.add(1, ordering: .relaxed)
+            responder.respond(HTTPResponse(body: .bytes([UInt8](repeating: 0, count: 100_000))))
+        }
+        routes.add(.get, "/slow") { _, responder in
+            waiting.withLock { $0 = responder }
+            hasReserved.put(responder.reserveMemory(bytes: 2 << 20))
+        }
+        let server = try HTTPServer.start(on: [HostPort(host: "127.0.0.1", port: 0)], routes: routes, limits: limits)
+        defer { server.stop() }
+        let port = try #require(server.endpoints.first?.port)
+        let client = try TestSocket(port: port)
+        func statusOfList() throws -> Int {
+            try client.send("GET /list HTTP/1.1\r\nHost: x\r\n\r\n")
+            return try client.response().status
+        }
+
+        #expect(try statusOfList() == 200)
+        let slow = try TestSocket(port: port)
+        try slow.send("GET /slow HTTP/1.1\r\nHost: x\r\n\r\n")
+        #expect(hasReserved.wait(within: .seconds(60)) == true)
+        #expect(try statusOfList() == 503)
+        #expect(builtCount.load(ordering: .relaxed) == 1)
+
+        waiting.withLock { _ = $0?.respond(.text("done")) }
+        #expect(try slow.response().status == 200)
+        #expect(try statusOfList() == 200)
     }
 
     @Test func aRefusedConnectionIsCountedWithItsAddress() throws {

@@ -144,13 +144,14 @@ private final class JobsResponse: SessionlessReceiver {
     private let query: RecordQuery
     private let group: String
     private let member: String
-    private var page = RecordPage(limit: QueueEndpoints.maximumJobs, bytes: 16 << 20)
+    private var page: RecordPage
 
     init(to call: APICall, query: RecordQuery, group: String, member: String) {
         self.call = call
         self.query = query
         self.group = group
         self.member = member
+        page = call.makePage(limit: QueueEndpoints.maximumJobs, bytes: 16 << 20)
     }
 
     func add(_ record: ConsumedRecord, of partition: TopicIDPartition, deliveryCount: Int16) -> Bool {

@@ -161,7 +161,7 @@ enum RecordEndpoints {
         let reader = PageReader(
             of: selection, client: call.client, isolationLevel: query.isolationLevel, filter: filter)
         let merge = RecordMerge(selection.ranges, order, limit: limit, maximumBytes: pageBytes)
-        reader.read(merge, until: deadline, copy: copier(for: query), completion: loaded)
+        reader.read(merge, until: deadline, copy: copier(for: query, call: call), completion: loaded)
     }
 
     /// Takes one step of a search. The client continues with the response's cursor.
@@ -177,7 +177,7 @@ enum RecordEndpoints {
     }
 
     private static func searchForwards(in selection: RecordSelection, query: RecordQuery, call: APICall) {
-        var page = RecordPage(limit: query.limit, bytes: pageBytes)
+        var page = call.makePage(limit: query.limit, bytes: pageBytes)
         let respond = call.onSuccess { (coverage: RecordSearch.Coverage) in
             call.respond(HTTPResponse(records: page.records, otherMembers: query.progress(coverage)))
         }
@@ -191,13 +191,14 @@ enum RecordEndpoints {
         }
         let search = NewestFirstSearch(
             selection, filter: query.filter, isolationLevel: query.isolationLevel, limit: query.limit,
-            maximumBytes: pageBytes, client: call.client, makeCopier: { copier(for: query) }, completion: respond)
+            maximumBytes: pageBytes, client: call.client, makeCopier: { copier(for: query, call: call) },
+            completion: respond)
         search.start()
     }
 
     /// Returns a function that makes the JSON of records until a page is full, and nil after that.
-    private static func copier(for query: RecordQuery) -> (ConsumedRecord, TopicPartition) -> [UInt8]? {
-        var page = RecordPage(limit: query.limit, bytes: 2 * pageBytes)
+    private static func copier(for query: RecordQuery, call: APICall) -> (ConsumedRecord, TopicPartition) -> [UInt8]? {
+        var page = call.makePage(limit: query.limit, bytes: 2 * pageBytes)
         return { record, partition in
             let fits = page.append(query.json(record, in: partition))
             return fits ? page.records.last : nil
@@ -237,7 +238,7 @@ enum RecordEndpoints {
 
     /// Counts the matches of one step, and responds with the first few.
     private static func previewReplay(of selection: RecordSelection, query: RecordQuery, call: APICall) {
-        var sample = RecordPage(limit: 10, bytes: pageBytes)
+        var sample = call.makePage(limit: 10, bytes: pageBytes)
         var count = 0
         let accept = { (record: ConsumedRecord, partition: TopicPartition) in
             count += 1

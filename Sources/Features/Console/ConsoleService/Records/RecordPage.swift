@@ -4,22 +4,31 @@ import MartletRuntime
 struct RecordPage {
     private(set) var records: [[UInt8]] = []
     private let limit: Int
-    private var bytesLeft: Int
+    private let maximumBytes: Int
+    private let reserveMemory: (_ bytes: Int) -> Bool
+    private var byteCount = 0
+    private var lacksMemory = false
     private var time = DecodingTime()
 
     /// Makes a page that ends with `limit` records, or with the record that reaches `bytes`.
-    init(limit: Int, bytes: Int) {
+    ///
+    /// - Parameter reserveMemory: gets the size that the page would have with each record. If it returns false, the page ends
+    ///   before that record, unless it is the first.
+    init(limit: Int, bytes: Int, reserveMemory: @escaping (_ bytes: Int) -> Bool = { _ in true }) {
         self.limit = limit
-        bytesLeft = bytes
+        maximumBytes = bytes
+        self.reserveMemory = reserveMemory
     }
 
-    /// Adds a record. Returns false, without making the record, if the page is full.
+    /// Adds a record. Returns false if the page is full.
     @discardableResult
     mutating func append(_ record: @autoclosure () -> [UInt8]) -> Bool {
-        guard records.count < limit, bytesLeft > 0, !time.isUsedUp else { return false }
+        guard records.count < limit, byteCount < maximumBytes, !lacksMemory, !time.isUsedUp else { return false }
         let json = time.measure(record)
+        lacksMemory = !reserveMemory(byteCount + json.count)
+        guard !lacksMemory || records.isEmpty else { return false }
         records.append(json)
-        bytesLeft -= json.count
+        byteCount += json.count
         return true
     }
 }

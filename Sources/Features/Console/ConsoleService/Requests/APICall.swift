@@ -48,6 +48,11 @@ final class APICall {
 
     /// Runs the endpoint's handler, within a time limit.
     func start() {
+        // A page of records reserves its memory while it grows.
+        if [.administration, .schemas].contains(request.endpoint.kind) {
+            let isReserved = responder.reserveUsualMemoryOrRefuse()
+            guard isReserved else { return end(isReusable: true) }
+        }
         timer = worker.loop.schedule(after: Self.timeout) { [self] in
             fail(Problem(.serviceUnavailable, detail: "the request takes too long; a change may have taken effect"))
         }
@@ -147,6 +152,12 @@ final class APICall {
     }
 
     // MARK: The response
+
+    /// An empty page for the response, which also ends when the server has no memory for more.
+    func makePage(limit: Int, bytes: Int) -> RecordPage {
+        // The records are copied once more, into the response.
+        RecordPage(limit: limit, bytes: bytes) { [responder] in responder.reserveMemory(bytes: 2 * $0) }
+    }
 
     func fail(_ error: any Error) { respond(Problem(error).response) }
 
