@@ -61,6 +61,7 @@ Not among the scenarios, and different:
 * An address's `connection_creation_rate` counts for this machine's own addresses too; other limits of connections do not.
 * Other brokers [get in beyond all limits of connections](../operate/BUDGETS.md#connections), on a listener that they share with clients too. Kafka needs a listener of their own for that.
 * `queued.max.request.bytes` also limits responses. When it runs short, fetches get fewer records, and clients that hold memory without progress are closed.
+* A fetch of many partitions with few records each can get less than `fetch.max.bytes`: [256 KiB at first, and 4 MiB later](../operate/BUDGETS.md#work-for-consumers).
 
 Topics with the cluster's own state:
 

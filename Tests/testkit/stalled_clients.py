@@ -1,9 +1,10 @@
 """Clients whose requests are valid, but that hold the broker's memory."""
 
 import contextlib
+import re
 from collections.abc import Iterator
 
-from testkit import wire
+from testkit import queues, wire
 from testkit.brokers import Broker
 from testkit.cli import call
 from testkit.hostile import MIB, Peer
@@ -25,10 +26,18 @@ def fill_small_partitions(broker: Broker, topic: str, partitions: int) -> None:
             assert not any(row["errorCode"] for row in response["responses"][0]["partitionResponses"])
 
 
-def fetch_from_start(topic: str, partitions: int) -> bytes:
+def fetch_from_start(topic: str, partitions: int, minimum_bytes: int = 1) -> bytes:
     """The request of a consumer with Kafka's default limits."""
-    values = wire.fetch_values(topic, dict.fromkeys(range(partitions), 0), maxBytes=50 * MIB, maxWaitMs=500)
+    offsets = dict.fromkeys(range(partitions), 0)
+    values = wire.fetch_values(topic, offsets, minBytes=minimum_bytes, maxBytes=50 * MIB, maxWaitMs=500)
     return wire.frame("Fetch", 4, values)
+
+
+def reclaimed_connections(broker: Broker) -> int:
+    """How many connections the broker has closed for the memory that they held."""
+    series = r'^martlet_refused_connections_total{limit="queued.max.request.bytes"} (\d+)$'
+    (count,) = re.findall(series, queues.metrics(broker), re.MULTILINE)
+    return int(count)
 
 
 @contextlib.contextmanager

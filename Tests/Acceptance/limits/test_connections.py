@@ -1,7 +1,10 @@
 """The limits of connections leave room for other brokers, and tell the operator whom they keep out."""
 
+import base64
 import contextlib
 import json
+import re
+import struct
 
 import pytest
 
@@ -22,6 +25,23 @@ def is_admitted(broker):
         return peer.is_served()
 
 
+def proof_for(broker):
+    """What the other brokers know from the metadata: the id of this run, which its log directory has too."""
+    ids = re.findall(r"^[\w-]{22}$", (broker.data / "broker-incarnations").read_text(), re.MULTILINE)
+    high, low = struct.unpack(">QQ", base64.urlsafe_b64decode(ids[-1] + "=="))
+    return f"{high:x}.{low:x}"
+
+
+def is_greeted(peer, client_id, proof):
+    """Whether the first request of a broker gets a response."""
+    peer.client_id = client_id
+    try:
+        peer.call("ApiVersions", 3, clientSoftwareName="martlet", clientSoftwareVersion=f"1-{proof}" if proof else "1")
+        return True
+    except ConnectionError:
+        return False
+
+
 def test_a_refused_connection_is_shown_everywhere(make_broker):
     broker = make_broker(settings={"max.connections": 20, "martlet.http.listeners": "127.0.0.1:0"}).start()
     with contextlib.ExitStack() as stack:
@@ -29,17 +49,16 @@ def test_a_refused_connection_is_shown_everywhere(make_broker):
             assert stack.enter_context(contextlib.closing(Peer(broker))).is_served()
         assert not is_admitted(broker)
         metrics = wait_for_value(lambda: queues.metrics(broker), lambda text: "refused_connection_age_seconds{" in text)
+        findings = json.loads(run(broker, "doctor", "--json").stdout)["findings"]
+        connections = [json.loads(line) for line in call(broker, "cluster", "clients", "--json").splitlines()]
+        assert not is_admitted(broker)
+    (refusal,) = [finding["what"] for finding in findings if finding["code"] == "connections.refused"]
+    assert "from 127.0.0.1 at the limit max.connections" in refusal
+    assert sum(connection["clientId"] != "martlet-admin" for connection in connections) == 20
     assert 'martlet_refused_connections_total{limit="max.connections"} 1\n' in metrics
     assert 'martlet_refused_connection_age_seconds{address="127.0.0.1",limit="max.connections"}' in metrics
     wait_until(lambda: "refused a connection address=127.0.0.1 limit=max.connections" in broker.log_text())
     wait_until(lambda: is_admitted(broker), what="the broker to notice the closed connections")
-
-    def refusals():
-        findings = json.loads(run(broker, "doctor", "--json").stdout)["findings"]
-        return [finding["what"] for finding in findings if finding["code"] == "connections.refused"]
-
-    (refusal,) = wait_until(refusals)
-    assert "from 127.0.0.1 at the limit max.connections" in refusal
 
 
 def test_a_broker_rejoins_while_clients_have_no_room(tmp_path):
@@ -82,14 +101,30 @@ def test_only_a_broker_gets_the_room_of_brokers(tmp_path):
             peer = connect()
             peer.client_id = "martlet"
             peer.scram(user)
-            peer.client_id = client_id
-            return peer.is_served()
+            return is_greeted(peer, client_id, proof_for(cluster.brokers[0]))
 
         silent = [connect() for _ in range(100)]
         assert is_served("broker", "broker-2-fetcher")
         assert not is_served("alice", "broker-2-fetcher")
         assert not is_served("broker", "tool")
+        assert is_served("broker", "martlet-admin")
+        assert not is_served("alice", "martlet-admin")
         assert silent[0].is_closed()
+
+
+def test_a_client_cannot_pose_as_a_broker_without_acls(tmp_path):
+    with Cluster(tmp_path, {"max.connections": 0}, size=1) as cluster, contextlib.ExitStack() as stack:
+        (broker,) = cluster.brokers
+
+        def is_served(proof):
+            return is_greeted(stack.enter_context(contextlib.closing(Peer(broker))), "broker-2-fetcher", proof)
+
+        assert not is_served(None)
+        assert not is_served("0.0")
+        assert is_served(proof_for(broker))
+        shown = call(broker, "cluster", "clients", "--internal", "--json")
+        assert "broker-2-fetcher" in shown
+        assert proof_for(broker) not in shown
 
 
 def test_a_response_is_no_larger_than_the_memory_for_it(make_broker):

@@ -1,16 +1,15 @@
 """A broker under a cap on its memory, with hostile but valid clients. Each crowd asks for more than the cap."""
 
 import contextlib
-import re
 import resource
 import time
 
 import pytest
 from confluent_kafka import Consumer, TopicPartition
 
-from testkit import clients, queues, wire
+from testkit import clients, wire
 from testkit.hostile import MIB, Bystander, Memory, Peer, batch, produce, produce_error, record
-from testkit.stalled_clients import fetch_from_start, fill_small_partitions, stalled_peers
+from testkit.stalled_clients import fetch_from_start, fill_small_partitions, reclaimed_connections, stalled_peers
 from testkit.waiting import wait_until
 
 pytestmark = [pytest.mark.martlet, pytest.mark.nightly]
@@ -31,16 +30,13 @@ def waiting_fetch():
 
 # What each client of a crowd sends, and how many clients there are.
 CROWDS = {
-    "consumers that read nothing": (lambda: fetch_from_start("events", PARTITIONS) * 20, 80),
+    # With the usual minimum of one byte, each would get only one small response.
+    "consumers that read nothing": (lambda: fetch_from_start("events", PARTITIONS, minimum_bytes=4 * MIB) * 20, 80),
     "metadata that nobody reads": (lambda: wire.frame("Metadata", 1, {"topics": None}) * 600, 60),
     "uploads that do not end": (lambda: UPLOAD[:-1], 500),
+    "fetches that wait": (waiting_fetch, 900),
     "uploads behind fetches that wait": (lambda: waiting_fetch() + UPLOAD, 400),
 }
-
-
-def reclaimed_connections(broker):
-    series = r'^martlet_refused_connections_total{limit="queued.max.request.bytes"} (\d+)$'
-    return int(re.search(series, queues.metrics(broker), re.MULTILINE)[1])
 
 
 def consume_all_partitions(broker):
@@ -72,4 +68,4 @@ def test_a_crowd_stays_within_the_cap_and_others_are_served(make_broker, crowd):
                 assert produce_error(producer.call(UPLOAD)) == 0
     bystander.finish()
     # Resident memory also has what comes on top of the budget, and what was freed but not yet returned to the kernel.
-    assert memory.growth < 3 * BUDGET
+    assert memory.growth < 2 * BUDGET
