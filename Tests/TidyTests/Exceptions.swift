@@ -40,6 +40,8 @@ enum Exceptions {
         ("Sources/Testing/", "any task of a test may start and stop a broker"),
         ("Sources/Support/Runtime/", "mailboxes and the blocking pool: where threads meet"),
         ("Sources/Support/HTTPServer/", "where the library's thread meets those that respond"),
+        ("Sources/Support/Files/ClosingSyncs.swift", "where closed files meet their syncs, only before Linux 5.8"),
+        ("Sources/Support/Files/RealFile.swift", "one bit that says whether the file needs such a sync"),
         ("Sources/Support/Files/ModificationClock.swift", "one number that every thread reads when it changes a file"),
         ("Sources/Storage/Partitions/Environment/DiskProgress.swift", "a disk is judged while its shards are blocked"),
         ("Sources/Server/BrokerCore/Context/BrokerStatus.swift", "health is told while every other thread is busy"),

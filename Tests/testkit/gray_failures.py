@@ -29,6 +29,15 @@ def limit_disk(broker, bytes_per_second):
     preload(broker, "limited_disk", f"LIMITED_DISK={bytes_per_second}")
 
 
+def use_old_kernel(broker, failing_files=""):
+    """Gives the broker the faults of older kernels. Call it before the broker starts.
+
+    The writes of the files whose paths contain `failing_files` fail in the background.
+    """
+    broker.prefix = [*broker.prefix, "setarch", "--uname-2.6"]
+    preload(broker, "old_kernel", f"FAILING_FILES={failing_files}")
+
+
 class SickDisk:
     """Delays the syncs of a broker. Create it before the broker starts."""
 

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletCollections
 import MartletFiles
 import MartletLogStorage
 import MartletRuntime
@@ -8,16 +9,29 @@ import MartletRuntime
 extension DiskScheduler {
     /// A write may never return, so it is too late to learn from its time. With one directory all logs of the shard would wait
     /// for that disk anyway. With several, the logs of the others must go on.
+    ///
+    /// On an old kernel, a write that opens a file leads to the sync of another that is closed for it. If those syncs fall
+    /// behind, writes have to wait for them, or the process would run out of descriptors.
     func needsPool(_ directory: DirectoryIndex) -> Bool {
-        directories.count > 1 || directories[directory.rawValue].isSlow
+        let index = directory.rawValue
+        return directories.count > 1 || directories[index].isSlow || directories[index].volume.hasClosingBacklog
     }
 
     func writeOnPool(_ client: any DiskClient) {
+        let index = client.directory.rawValue
+        guard directories[index].hasRoomOnPool else {
+            keepStaged(client)
+            directories[index].awaitingPool.append(client)
+            return
+        }
         guard let write = client.log.takeOwnedWrite() else { return }
         keepStaged(client)
-        let index = client.directory.rawValue
         directories[index].poolWrites[ObjectIdentifier(client)] = shard.now
-        shard.run(on: directories[index].pool, job: { TimedWrite(write.perform) }) { [self] outcome in
+        let job: @Sendable () -> TimedWrite<WriteResult> = { [volume = directories[index].volume] in
+            volume.waitOutClosingBacklog()
+            return TimedWrite(write.perform)
+        }
+        shard.run(on: directories[index].pool, job: job) { [self] outcome in
             poolWriteEnded(outcome, of: client)
             switch outcome.result {
             case .failure(let error): writeFailed(client, with: error)
@@ -29,6 +43,14 @@ extension DiskScheduler {
             }
             descriptors.trimIfUrgent()
             completeRetirements()
+        }
+    }
+
+    /// Starts the writes that have found no room on the pool, as far as there is some now.
+    func writeAwaitingPool(in index: Int) {
+        while directories[index].hasRoomOnPool, let client = directories[index].awaitingPool.popFirst() {
+            if client.log.hasStagedWrites { write(client) }
+            descriptors.trimIfUrgent()
         }
     }
 
@@ -73,6 +95,14 @@ extension DiskScheduler {
         let bytes = directories[directory.rawValue].keptBytes
         shard.chargeMemory(isStalled ? -bytes : bytes)
     }
+}
+
+extension DirectoryState {
+    private static let mostPoolWritesOnOldKernel = 16
+
+    /// A finished write holds its file until the shard has its result. If the pool got all writes at once, it could open
+    /// all files before any was closed, and so before a backlog of closing syncs made it wait.
+    fileprivate var hasRoomOnPool: Bool { poolWrites.count < Self.mostPoolWritesOnOldKernel || volume.syncsAtOnce }
 }
 
 /// The outcome of a write.

@@ -51,18 +51,21 @@ public final class DiskScheduler {
     /// Counts for the metrics: writes, bytes, and the times of the sync rounds.
     public internal(set) var statistics = DiskStatistics()
 
-    /// Creates the scheduler of a shard, whose limits are divided evenly among the directories.
+    /// Creates the scheduler of a shard, on the shard's thread. Its limits are divided evenly among the directories.
     ///
     /// - Parameter threads: those of each log directory.
     public init(shard: EventLoop, threads: [DiskThreads], limits: WriteBehindLimits) {
         self.limits = limits
         descriptors = LogDescriptors(limit: Threshold.openLogFiles.isSmall ? 1 : limits.openFiles)
         self.shard = shard
+        BackgroundClosing.enableForThisThread()
         for own in threads {
             let queue = own.writeAhead.map { WriteAheadQueue($0, scheduler: self) }
             let buffers = BufferedLogs(budget: limits.bufferBytes / threads.count)
             directories.append(
-                DirectoryState(syncThread: own.sync.mailbox, pool: own.appenders, writeAhead: queue, buffers: buffers))
+                DirectoryState(
+                    volume: own.volume, syncThread: own.sync.mailbox, pool: own.appenders, writeAhead: queue,
+                    buffers: buffers))
         }
         outcomes = shard.makeMailbox(of: SyncOutcome.self) { [unowned self] in roundEnded($0) }
     }
@@ -134,6 +137,7 @@ public final class DiskScheduler {
         writeStaged()
         writePostponed()
         for index in directories.indices {
+            writeAwaitingPool(in: index)
             if let queue = directories[index].writeAhead, !isClosed {
                 queue.submit()
                 queue.submitReleases()
@@ -430,6 +434,7 @@ public final class DiskScheduler {
 
 /// What one shard has under way in one log directory.
 struct DirectoryState {
+    let volume: any Volume
     let syncThread: Mailbox<SyncMessage>
     let pool: BlockingPool
     /// nil if the write-ahead log is turned off.
@@ -446,12 +451,14 @@ struct DirectoryState {
     var keptBytes = 0
     /// The clients with a write on the pool, and since when.
     var poolWrites: [ObjectIdentifier: MonotonicTime] = [:]
+    /// The clients whose writes have found no room on the pool. A client may be listed twice.
+    var awaitingPool = Deque<any DiskClient>()
     /// The flushes that the pool gets at the end of this tick.
     var coldFlushes: [ColdFlush] = []
 
     var isIdle: Bool {
         if let writeAhead, !writeAhead.isIdle { return false }
-        return syncing == nil && waiting.isEmpty && poolWrites.isEmpty
+        return syncing == nil && waiting.isEmpty && poolWrites.isEmpty && awaitingPool.isEmpty
     }
 }
 

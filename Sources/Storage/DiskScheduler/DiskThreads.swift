@@ -6,6 +6,7 @@ public import MartletRuntime
 ///
 /// Two of them make writes durable, so that no frame waits for the sync of a segment.
 public struct DiskThreads: Sendable {
+    let volume: any Volume
     let sync: SyncThread
     let writeAhead: WriteAheadThread?
     /// For the writes of batches, which must not wait behind long jobs such as the recovery of logs.
@@ -24,6 +25,7 @@ public struct DiskThreads: Sendable {
     public init(
         index: Int, directory: LogDirectory, volume: any Volume, writeAheadBytes: Int
     ) throws(SystemError) {
+        self.volume = volume
         appenders = try BlockingPool(name: "append-\(index)")
         writers = try BlockingPool(name: "write-\(index)")
         readers = try BlockingPool(name: "read-\(index)")

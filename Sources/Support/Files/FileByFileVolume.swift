@@ -2,24 +2,30 @@ import Glibc
 
 /// Stands in for a file system as a whole where the kernel would hide its errors. It syncs each file and directory below a path.
 ///
-/// The kernel reports a failed write to the next sync of that file, also through a descriptor that was opened later.
-public final class FileByFileVolume: Volume {
+/// A file's sync also reports the errors that `ClosingSyncs` has kept from its earlier descriptors.
+final class FileByFileVolume: Volume {
     /// A lack of descriptors is waited out for ten seconds, because a failed sync ends all writes to its disk.
     private static let attemptsWithoutDescriptor = 1_000
     private static let pauseMicroseconds: UInt32 = 10_000
 
     private let fileSystem: any FileSystem
     private let path: String
+    private let closingSyncs: ClosingSyncs
 
-    public init(path: String, in fileSystem: any FileSystem) {
+    init(path: String, in fileSystem: any FileSystem, closingSyncs: ClosingSyncs) {
         self.path = path
         self.fileSystem = fileSystem
+        self.closingSyncs = closingSyncs
     }
 
-    public var syncsAtOnce: Bool { false }
+    var syncsAtOnce: Bool { false }
+
+    var hasClosingBacklog: Bool { closingSyncs.hasBacklog }
+
+    func waitOutClosingBacklog() { closingSyncs.waitOutBacklog() }
 
     /// - Throws: the first error of a file or a directory.
-    public func sync() throws(FileError) { try syncTree(path) }
+    func sync() throws(FileError) { try syncTree(path) }
 
     private func syncTree(_ directory: String) throws(FileError) {
         let names = try withDescriptor { () throws(FileError) in try fileSystem.list(directory) }

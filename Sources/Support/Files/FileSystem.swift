@@ -63,10 +63,18 @@ public protocol Volume: AnyObject, Sendable {
     func sync() throws(FileError)
     /// Whether `sync` is one call for all files. Otherwise it is quicker to sync only those that were written.
     var syncsAtOnce: Bool { get }
+    /// Whether many released files still wait for their sync, and so hold their descriptors. See `BackgroundClosing`.
+    var hasClosingBacklog: Bool { get }
+    /// Blocks while `hasClosingBacklog`.
+    func waitOutClosingBacklog()
 }
 
 extension Volume {
     public var syncsAtOnce: Bool { true }
+
+    public var hasClosingBacklog: Bool { false }
+
+    public func waitOutClosingBacklog() {}
 }
 
 /// Held until released or the process ends.

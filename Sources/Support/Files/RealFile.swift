@@ -1,22 +1,38 @@
 import CMartletLinux
 import Glibc
+import Synchronization
 
 /// A file descriptor, closed with the last reference.
 final class RealFile: File {
     let path: String
     private let number: Int32
     private let clock: ModificationClock
+    /// nil where the kernel remembers the write errors of closed files.
+    private let closing: (syncs: ClosingSyncs, inode: ino_t)?
+    /// Is only kept up with `closing`.
+    private let hasUnsyncedWrites = Atomic(false)
 
     init(path: String, owning descriptor: Int32, clock: ModificationClock) {
         self.path = path
         self.clock = clock
         number = descriptor
+        var status = stat()
+        let needsClosingSync = !KernelVersion.current.reportsErrorsOfFileSystem && fstat(descriptor, &status) == 0
+        closing = needsClosingSync ? (ClosingSyncs.of(device: status.st_dev), status.st_ino) : nil
     }
 
     deinit {
         var status = stat()
         let isDeleted = fstat(number, &status) == 0 && status.st_nlink == 0
-        if isDeleted { closeInBackground(number) } else { close(number) }
+        if isDeleted {
+            // The last `close` of such a file frees its blocks. That takes long for a large one, and waits for a frozen file
+            // system. The last reference is often an event loop's, which was still sending from the file.
+            runInBackground { [number] in close(number) }
+        } else if let closing, hasUnsyncedWrites.load(ordering: .sequentiallyConsistent) {
+            closing.syncs.syncAndClose(ClosingSyncs.Entry(descriptor: number, inode: closing.inode, path: path))
+        } else {
+            close(number)
+        }
     }
 
     var descriptor: Int32? { number }
@@ -66,6 +82,7 @@ final class RealFile: File {
 
     func write(_ pieces: [UnsafeRawBufferPointer], at position: Int64) throws(FileError) -> Int {
         defer { clock.correctTime(of: number) }
+        defer { if closing != nil { hasUnsyncedWrites.store(true, ordering: .sequentiallyConsistent) } }
         do {
             return try writeOnce(pieces, at: position)
         } catch {
@@ -92,7 +109,10 @@ final class RealFile: File {
     }
 
     func sync() throws(FileError) {
+        hasUnsyncedWrites.store(false, ordering: .sequentiallyConsistent)
         _ = try call("fdatasync", path) { fdatasync(number) }
+        // This comes last, since the kernel may report an error only to the first of two syncs.
+        if let closing { try closing.syncs.confirm(inode: closing.inode) }
     }
 
     func truncate(to size: Int64) throws(FileError) {
@@ -110,21 +130,6 @@ final class RealFile: File {
             return
         }
     }
-}
-
-/// Closes a deleted file on a thread of its own, or on this one if the kernel has no other.
-///
-/// The last `close` of such a file frees its blocks. That takes long for a large one, and waits for a frozen file system. The
-/// last reference is often an event loop's, which was still sending from the file.
-private func closeInBackground(_ descriptor: Int32) {
-    var thread = pthread_t()
-    let code = pthread_create(
-        &thread, nil,
-        { argument in
-            close(Int32(Int(bitPattern: argument)))
-            return nil
-        }, UnsafeMutableRawPointer(bitPattern: Int(descriptor)))
-    if code == 0 { pthread_detach(thread) } else { close(descriptor) }
 }
 
 /// An exclusive `flock`: it belongs to the open file, so that a second opening in the same process is refused as well.

@@ -100,7 +100,11 @@ public struct RealFileSystem: FileSystem {
     }
 
     public func volume(of path: String) throws(FileError) -> any Volume {
-        guard KernelVersion.current.reportsErrorsOfFileSystem else { return FileByFileVolume(path: path, in: self) }
+        guard KernelVersion.current.reportsErrorsOfFileSystem else {
+            var status = stat()
+            _ = try call("stat", path) { stat(path, &status) }
+            return FileByFileVolume(path: path, in: self, closingSyncs: .of(device: status.st_dev))
+        }
         let descriptor = try call("open", path) { Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) }
         return RealVolume(path: path, owning: descriptor)
     }

@@ -38,7 +38,7 @@ public struct FutureLog: Sendable {
     /// Copies batches up to the position, or until `limit` bytes were copied.
     ///
     /// - Returns: the number of bytes copied.
-    /// - Throws: if the source cannot be read, or the copy cannot be written.
+    /// - Throws: if the source cannot be read, or the copy cannot be written or synced.
     public mutating func pass(to position: Position, atMost limit: Int64 = .max) throws(FileError) -> Int64 {
         try fileSystem.createDirectory(directory)
         let before = bytes
@@ -115,12 +115,8 @@ public struct FutureLog: Sendable {
         for name in try fileSystem.list(source) where FutureLog.isOfLog(name) && !kept.contains(name) {
             if try copyRange(of: name, from: 0, upTo: nil) != nil { kept.insert(name) }
         }
-        for name in try fileSystem.list(directory) {
-            if kept.contains(name) {
-                try fileSystem.open("\(directory)/\(name)", .readWrite).sync()
-            } else {
-                try fileSystem.removeFile("\(directory)/\(name)")
-            }
+        for name in try fileSystem.list(directory) where !kept.contains(name) {
+            try fileSystem.removeFile("\(directory)/\(name)")
         }
         try fileSystem.syncDirectory(directory)
     }
@@ -174,6 +170,8 @@ public struct FutureLog: Sendable {
         let end = min(try input.size(), limit ?? Int64.max)
         let position = try input.copy(start..<max(start, end), to: output)
         try output.truncate(to: position)
+        // The kernel may forget a failed write once the file is closed, so `finish` could not make up for this.
+        try output.sync()
         return position - start
     }
 }

@@ -137,7 +137,10 @@ public struct SegmentRepair: Sendable {
     /// - Throws: if an old file cannot be read, or a new one cannot be written.
     public mutating func store(_ records: UnsafeRawBufferPointer) throws(FileError) -> Progress {
         let fetchOffset = nextOffset
-        try appendFittingBatches(of: records)
+        var file: (any File)?
+        try appendFittingBatches(of: records, to: &file)
+        // Each file is synced before it is closed, since the kernel may forget a failed write after that.
+        try file?.sync()
         let hasAllBatches = nextOffset == end.end
         if isCompacted, !isWidened, !PlantedBug.repairMixesCompactions.isOn {
             let isLarger = fetchedBytes > damage.positions.count
@@ -149,11 +152,10 @@ public struct SegmentRepair: Sendable {
             if nextOffset > fetchOffset { return .incomplete }
             guard nextOffset > firstOffset, !isCompacted else { return .failed }
             // The rest of the range becomes a gap between two segments, which recovery takes for damage again.
-            if isInActiveSegment || end.position < knownSize { _ = try beginSegment(at: end.end) }
+            if isInActiveSegment || end.position < knownSize { try beginSegment(at: end.end).sync() }
         }
         try copyOldBytes(0..<start.position, of: start.segment, to: newSegments[0], at: 0)
         try copyOldEnd(from: end.position, to: knownSize)
-        for segment in newSegments { try open(segment).sync() }
         return .complete
     }
 
@@ -180,9 +182,10 @@ public struct SegmentRepair: Sendable {
         }
     }
 
-    private mutating func appendFittingBatches(of records: UnsafeRawBufferPointer) throws(FileError) {
+    private mutating func appendFittingBatches(of records: UnsafeRawBufferPointer, to file: inout (any File)?)
+        throws(FileError)
+    {
         var batches = RecordBatches(records)
-        var file: (any File)?
         while nextOffset < end.end, let batch = try? batches.next() {
             let header = batch.header
             guard batch.isChecksumValid, header.hasPlausibleOffsets else { return }
@@ -233,6 +236,7 @@ public struct SegmentRepair: Sendable {
             file = try beginSegment(at: min(start.segment, header.baseOffset))
             position = start.position
         } else if position + Int64(batch.count) > segmentLimit || header.lastOffset - lastSegment > Int64(Int32.max) {
+            try file?.sync()
             file = try beginSegment(at: nextOffset)
         } else if file == nil {
             file = try open(lastSegment)
@@ -273,7 +277,9 @@ public struct SegmentRepair: Sendable {
         throws(FileError)
     {
         guard !positions.isEmpty, let file = try openOld(old, toRead: positions) else { return }
-        _ = try file.copy(positions, to: try open(new), shift: target - positions.lowerBound)
+        let output = try open(new)
+        _ = try file.copy(positions, to: output, shift: target - positions.lowerBound)
+        try output.sync()
     }
 
     /// Adds what the log has appended since the repair began.
@@ -281,7 +287,6 @@ public struct SegmentRepair: Sendable {
     /// - Parameter size: the bytes that the old file of `end` has now.
     func catchUp(toSize size: Int64) throws(FileError) {
         try copyOldEnd(from: knownSize, to: size)
-        try open(lastSegment).sync()
     }
 
     /// The last step of a complete repair.

@@ -1,6 +1,7 @@
 import MartletBytes
 import MartletFiles
 import MartletLogModels
+import MartletSimulatedDisk
 import Testing
 
 @testable import MartletLogStorage
@@ -37,6 +38,16 @@ import Testing
             offset = try #require(log.offsets(from: offset, maximumBytes: more.count).last).upperBound + 1
         }
         return bytes
+    }
+
+    /// The kernel may have forgotten the error by the time of `finish`.
+    @Test func aPassReportsAWriteThatFailsInTheBackground() throws {
+        let disk = SimulatedFileSystem(seed: 7)
+        let original = try LogHarness(disk, "/a/t-0", configuration: LogConfiguration())
+        try original.append(Batch(count: 3, valueSize: 100))
+        disk.withFaults { $0.script(.sync, on: "-future/00000000000000000000.log", .broken) }
+        var copy = FutureLog(of: original.directory, to: "/b/t-0.x-future", disk)
+        #expect(throws: FileError.self) { try copy.pass(to: original.log.copyPosition) }
     }
 
     @Test func whatIsAppendedBetweenPassesIsInTheCopy() throws {

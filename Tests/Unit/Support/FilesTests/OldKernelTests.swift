@@ -1,6 +1,8 @@
-import MartletFiles
+import Glibc
 import MartletSimulatedDisk
 import Testing
+
+@testable import MartletFiles
 
 @Suite struct OldKernelTests {
     @Test(arguments: [
@@ -20,12 +22,36 @@ import Testing
     @Test func theErrorOfAClosedFileIsReported() throws {
         let disk = try diskWithClosedFile()
         disk.withFaults { $0.script(.sync, .broken) }
-        #expect(throws: FileError.self) { try FileByFileVolume(path: "/data", in: disk).sync() }
+        #expect(throws: FileError.self) { try volume(on: disk).sync() }
     }
 
     @Test func aLackOfDescriptorsIsWaitedOut() throws {
         let disk = try diskWithClosedFile()
         disk.withFaults { $0.script(.syncDirectory, .error(24)) }
-        #expect(throws: Never.self) { try FileByFileVolume(path: "/data", in: disk).sync() }
+        #expect(throws: Never.self) { try volume(on: disk).sync() }
+    }
+
+    private func volume(on disk: SimulatedFileSystem) -> FileByFileVolume {
+        FileByFileVolume(path: "/data", in: disk, closingSyncs: ClosingSyncs())
+    }
+
+    @Test(arguments: [false, true]) func theErrorOfAClosingSyncIsKeptForItsFile(isInBackground: Bool) async throws {
+        let syncs = ClosingSyncs()
+        await withCheckedContinuation { (closed: CheckedContinuation<Void, Never>) in
+            // The mark must not stay on a thread of the tests.
+            runInBackground {
+                if isInBackground { BackgroundClosing.enableForThisThread() }
+                for inode: ino_t in 1...40 {
+                    // A device cannot be synced.
+                    let descriptor = open("/dev/null", O_WRONLY | O_CLOEXEC)
+                    syncs.syncAndClose(ClosingSyncs.Entry(descriptor: descriptor, inode: inode, path: "\(inode)"))
+                }
+                closed.resume()
+            }
+        }
+        for inode: ino_t in [40, 40, 1] {
+            #expect(throws: FileError("fdatasync", "\(inode)", code: EINVAL)) { try syncs.confirm(inode: inode) }
+        }
+        try syncs.confirm(inode: 41)
     }
 }
