@@ -1,5 +1,11 @@
-/// The colours and the width of text. Without colours, the same text can be written to a file.
+/// The colours and the width of text. Text with colours is only for `Terminal`; without them it can be written to a file.
 public struct Style: Sendable {
+    /// Stands before each control character that the program means for its terminal. `Terminal` removes the mark, and escapes
+    /// all other control characters. No name or record can imitate it, since each process has another.
+    package static let controlMark = "\0" + String(UInt64.random(in: 1 << 63 ... .max), radix: 16)
+    /// The escape character, with its mark.
+    package static let escape = controlMark + "\u{1B}"
+
     public let isColored: Bool
     /// The number of columns to which help is wrapped.
     public let width: Int
@@ -26,6 +32,6 @@ public struct Style: Sendable {
     public func cyan(_ text: String) -> String { set(text, "36") }
 
     private func set(_ text: String, _ code: String) -> String {
-        isColored ? "\u{1B}[\(code)m\(text)\u{1B}[0m" : text
+        isColored ? "\(Self.escape)[\(code)m\(text)\(Self.escape)[0m" : text
     }
 }

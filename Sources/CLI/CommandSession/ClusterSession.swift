@@ -21,8 +21,6 @@ package final class ClusterSession {
     package var onInterrupt: (() -> Void)?
     /// The number of the last of those signals that has arrived.
     package private(set) var lastSignal: Int32?
-    /// Whether the command prints no colours, so that any in its output come from names or records, and are escaped.
-    package var hasPlainOutput = false
     /// Called before an error is printed.
     var beforeError: (() -> Void)?
     private let options: ClusterOptions
@@ -94,7 +92,7 @@ package final class ClusterSession {
     @discardableResult
     package func write(_ bytes: [UInt8]) -> Bool {
         do throws(OutputError) {
-            try terminal.write(hasPlainOutput && terminal.isOutputInteractive ? bytes[...].escapedForTerminal : bytes)
+            try terminal.write(bytes)
             return true
         } catch .closed {
             return false
@@ -143,7 +141,7 @@ package final class ClusterSession {
 
     /// Prints why the command does nothing, and ends it.
     package func refuse(_ reason: String, _ advice: String?, status: ExitCode = .failure) {
-        terminal.writeError("\(terminal.errorStyle.red("error")): \(reason.escapedForTerminal)\n")
+        terminal.writeError("\(terminal.errorStyle.red("error")): \(reason)\n")
         if let advice { terminal.writeError("\(advice)\n") }
         finish(status)
     }
@@ -155,14 +153,14 @@ package final class ClusterSession {
         if isRefused { return }
         beforeError?()
         let style = terminal.errorStyle
-        terminal.writeError("\(style.red("error")): \("\(error)".escapedForTerminal)\(remark)\n")
+        terminal.writeError("\(style.red("error")): \(error)\(remark)\n")
         if let advice = advice(on: error) { terminal.writeError("\(advice)\n") }
     }
 
     /// Ends a command that has printed what it could find out. It fails if there are reasons why that is incomplete.
     package func finish(lacking problems: [some CustomStringConvertible]) {
         for text in Set(problems.map(\.description)).sorted() {
-            terminal.writeError("\(terminal.errorStyle.red("error")): \(text.printable)\n")
+            terminal.writeError("\(terminal.errorStyle.red("error")): \(text.onOneLine)\n")
         }
         finish(problems.isEmpty ? .success : .failure)
     }
@@ -194,7 +192,7 @@ package final class ClusterSession {
     private func advice(on error: ClientError) -> String? {
         if error.isOfConnection, let address = outage.unreachedAddress {
             return """
-                The cluster at \(options.bootstrap.argumentText) tells clients to connect to \("\(address)".printable), where no \
+                The cluster at \(options.bootstrap.argumentText) tells clients to connect to \("\(address)".onOneLine), where no \
                 broker responds. If that broker runs, it is cut off from the others, or its --advertise \
                 (advertised.listeners) is wrong for this machine; '\(hint("martlet doctor"))' checks both.
                 """
@@ -265,5 +263,5 @@ package final class ClusterSession {
 }
 
 extension Terminal {
-    package func warn(_ text: String) { writeError("\(errorStyle.yellow("warning")): \(text.printable)\n") }
+    package func warn(_ text: String) { writeError("\(errorStyle.yellow("warning")): \(text.onOneLine)\n") }
 }

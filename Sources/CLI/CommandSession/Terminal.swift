@@ -5,11 +5,11 @@ import MartletRuntime
 
 /// The standard streams of the process, with the styles for text on them.
 ///
-/// Records and names come from other clients. So on a terminal, all control sequences except colours are escaped, whoever
-/// writes them. A pipe or a file gets the exact bytes.
+/// Records and names come from other clients. So on a terminal, control characters are escaped here, whoever writes
+/// them. Only those of `Style` and of `lineEraser` pass. A pipe or a file gets the exact bytes.
 package struct Terminal {
     /// Empties the line in which the cursor stands.
-    package static let lineEraser = "\r\u{1B}[K"
+    package static let lineEraser = "\(Style.controlMark)\r\(Style.escape)[K"
 
     package let outputStyle: Style
     package let errorStyle: Style
@@ -43,7 +43,7 @@ package struct Terminal {
     package func write(_ text: String) throws(OutputError) { try write(Array(text.utf8)) }
 
     package func write(_ bytes: [UInt8]) throws(OutputError) {
-        try writeAll(1, isOutputInteractive ? bytes[...].escapedForTerminalKeepingStyles : bytes)
+        try writeAll(1, isOutputInteractive ? bytes.escapedForTerminal : bytes)
     }
 
     /// Writes sequences that control the terminal at standard output.
@@ -65,7 +65,7 @@ package struct Terminal {
     /// Writes to standard error. Errors are ignored, because there is nowhere to report them.
     package func writeError(_ text: String) {
         let bytes = Array(text.utf8)
-        try? writeAll(2, isErrorInteractive ? bytes[...].escapedForTerminalKeepingStyles : bytes)
+        try? writeAll(2, isErrorInteractive ? bytes.escapedForTerminal : bytes)
     }
 }
 

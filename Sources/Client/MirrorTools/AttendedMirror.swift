@@ -63,7 +63,7 @@ package final class AttendedMirror {
             .message(
                 "mirror \(mirror.name) fetches \(counted(status.topics.count, "topic")) from \(mirror.settings.source)")
         )
-        for remark in status.remarks { session.report(.message("note: \(remark.printable)")) }
+        for remark in status.remarks { session.report(.message("note: \(remark.onOneLine)")) }
         session.report(
             .interruptible { [self] in if isEnding { session.fail(.interrupted) } else { end(.interrupted) } })
         attend()

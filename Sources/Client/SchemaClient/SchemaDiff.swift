@@ -89,5 +89,5 @@ package func indented(schema text: String) -> String { (try? JSON(Array(text.utf
 package func laidOut(schema text: String) -> String {
     let text = indented(schema: text)
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast(text.hasSuffix("\n") ? 1 : 0)
-    return lines.map { $0.replacing("\t", with: "  ").printable + "\n" }.joined()
+    return lines.map { $0.replacing("\t", with: "  ").onOneLine + "\n" }.joined()
 }

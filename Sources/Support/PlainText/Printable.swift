@@ -1,13 +1,26 @@
 extension StringProtocol {
-    /// The text with control characters escaped, as in `\u{1b}`, because they could move a terminal's cursor or begin a
-    /// new line.
+    /// The text with all control characters escaped, as in `\u001b`. That is JSON's notation, so JSON keeps its meaning.
+    ///
+    /// A command needs this only for text that has to be harmless in a pipe or a log too.
     package var printable: String {
+        escaping { scalar in
+            [.control, .lineSeparator, .paragraphSeparator].contains(scalar.properties.generalCategory)
+                || scalar.properties.isBidiControl
+        }
+    }
+
+    /// The text with its line breaks and tabs escaped, so that a name cannot imitate a further line or column.
+    package var onOneLine: String { escaping { $0 == "\n" || $0 == "\r" || $0 == "\t" } }
+
+    /// - Parameter isEscaped: must be false above U+FFFF.
+    private func escaping(where isEscaped: (Unicode.Scalar) -> Bool) -> String {
         var text = ""
         for scalar in unicodeScalars {
-            let isControl = [.control, .lineSeparator, .paragraphSeparator].contains(scalar.properties.generalCategory)
-            text +=
-                isControl || scalar.properties.isBidiControl
-                ? "\\u{\(String(scalar.value, radix: 16))}" : String(scalar)
+            if isEscaped(scalar) {
+                text += "\\u" + ("000" + String(scalar.value, radix: 16)).suffix(4)
+            } else {
+                text.unicodeScalars.append(scalar)
+            }
         }
         return text
     }

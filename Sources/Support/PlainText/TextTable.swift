@@ -27,7 +27,7 @@ package struct TextTable {
     package var isEmpty: Bool { rows.count == 1 }
 
     /// Adds a row. It must have one cell for each heading.
-    package mutating func append(_ row: [String]) { rows.append(row.map(\.printable)) }
+    package mutating func append(_ row: [String]) { rows.append(row.map(\.onOneLine)) }
 
     package var text: String { text(width: .max) }
 

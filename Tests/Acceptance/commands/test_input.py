@@ -4,13 +4,14 @@ import contextlib
 import json
 import os
 import pty
+import re
 import subprocess
 import termios
 
 import pytest
 
 from testkit import http_api, registries
-from testkit.cli import Commands, martlet
+from testkit.cli import Commands, Terminal, martlet
 from testkit.image_tools import link_tools
 from testkit.paths import BINARY
 from testkit.waiting import wait_until
@@ -124,7 +125,7 @@ def test_a_line_that_the_terminal_has_cut_is_no_record(cli):
 
 
 def test_a_terminal_gets_escapes_and_a_pipe_the_bytes(cli, tmp_path):
-    value, shown = "\x1b[31mtea\x1b[2J", r"\u{1b}[31mtea\u{1b}[2J"
+    value, shown = "\x1b[31mtea\x1b[2J", r"\u001b[31mtea\u001b[2J"
     cli.write("t", {"key": "ann", "value": value})
     assert cli.run("consume t -e").stdout == value + "\n"
     for line in "consume t -e", "consume t --last 1 --format {value}", "get t ann":
@@ -152,11 +153,33 @@ def test_a_colour_in_the_name_of_a_group_is_escaped_in_notes(cli, tmp_path):
         with open(ours, "rb", buffering=0) as screen, contextlib.suppress(OSError):
             while part := screen.read(4096):
                 shown += part
-        assert rb"g\u{1b}[8m\u{9b}" in shown and b"\x1b[8m" not in shown, shown
+        assert rb"g\u001b[8m\u009b" in shown and b"\x1b[8m" not in shown, shown
 
     address = cli.broker.address
     check(BINARY, "group", "reset-offsets", name, "--topic", "t", "--to-earliest", "--execute", "-b", address)
     check(link_tools(tmp_path) / "kafka-consumer-groups", "--bootstrap-server", address, "--describe", "--group", name)
+
+
+def test_json_on_a_terminal_is_json(cli):
+    value = "\x1b\x7f\x9b\u202e"
+    cli.write("t", {"value": value})
+    with cli.terminal("consume t -e --json") as command:
+        line = re.search("{.*}", command.read_until("}\r\n"))[0]
+    assert line.isprintable() and json.loads(line)["value"] == value
+
+
+def test_a_usage_error_has_only_its_own_colours():
+    with Terminal("topic", "\x1b[8m") as command:
+        shown = command.read_until("--help")
+    assert r"\u001b[8m" in shown and "\x1b[8m" not in shown
+
+
+def test_a_pipe_gets_exact_names(cli):
+    name = "g\x1b[8m"
+    options = ["--topic", "t", "--to-earliest", "--execute"]
+    assert name in martlet("group", "reset-offsets", name, *options, broker=cli.broker, status=0).stderr
+    assert cli.run("group list").stdout == name + "\n"
+    assert name in cli.run("group list --long").stdout
 
 
 def test_a_size_limit_below_a_segment_gets_a_warning(cli):

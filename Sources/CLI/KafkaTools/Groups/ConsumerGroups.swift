@@ -4,6 +4,7 @@ import MartletBytes
 import MartletCommandSession
 import MartletKafkaClientCore
 import MartletKafkaProtocol
+import MartletPlainText
 
 /// The actions of `kafka-consumer-groups`. Each prints its result and finishes the session.
 ///
@@ -173,7 +174,7 @@ struct ConsumerGroups {
         guard group.kind == .classic || group.kind == .consumer else {
             return .failure(ClientError(.groupIdNotFound, doing: "describing group \(group.name)"))
         }
-        let name = session.terminal.isErrorInteractive ? group.name.escapedForTerminal : group.name
+        let name = group.name.onOneLine
         switch group.state {
         case "Stable": break
         case "Empty": session.terminal.writeError("\nConsumer group '\(name)' has no active members.\n")

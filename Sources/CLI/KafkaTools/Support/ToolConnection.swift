@@ -64,7 +64,6 @@ struct ToolConnection {
         do {
             try ClusterSession.run(options, createsTopics: createsTopics) { session in
                 started = session
-                session.hasPlainOutput = true
                 body(session)
             }
         } catch let status as ExitCode where status == .interrupted {

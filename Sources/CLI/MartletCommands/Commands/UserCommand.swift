@@ -44,7 +44,7 @@ struct UserCreateCommand: ParsableCommand {
             session.call({ session.admin.users.setPassword(password, of: user, completion: $0) }) {
                 session.write(
                     output.choose(
-                        "the user \(user.printable) has the password now\n", result: "set", ["user": .string(user)]))
+                        "the user \(user.onOneLine) has the password now\n", result: "set", ["user": .string(user)]))
                 session.finish()
             }
         }
@@ -108,7 +108,7 @@ struct UserDeleteCommand: ParsableCommand {
         guard connection.settings.security.passwordUser == user else { return }
         try confirmation.requireConfirmation(
             warning: """
-                \(user.printable) is the user that you log in as. If there is no other administrator, nobody can add a user \
+                \(user.onOneLine) is the user that you log in as. If there is no other administrator, nobody can add a user \
                 afterwards (docs/operate/security/LOCKED-OUT.md has the way back)
                 """)
     }
@@ -118,7 +118,7 @@ struct UserDeleteCommand: ParsableCommand {
         try ClusterSession.run(connection) { session in
             session.call({ session.admin.users.delete(user, keepingAcls: keepAcls, completion: $0) }) { changesOfAcls in
                 let lines = ["deleted the user \(user)"] + changesOfAcls
-                let text = lines.map { "\($0.printable)\n" }.joined()
+                let text = lines.map { "\($0.onOneLine)\n" }.joined()
                 session.write(
                     output.choose(text, result: "deleted", ["user": .string(user), "acls": .strings(changesOfAcls)]))
                 session.finish()

@@ -14,8 +14,8 @@ extension ClusterSession {
             if isUnknown {
                 terminal.writeError(
                     """
-                    note: there is no user \(name.printable) with a password here. Unless that name logs in by other means, \
-                    check its spelling, or add it: \(hint("martlet user create \(name.shellWord)").printable)
+                    note: there is no user \(name.onOneLine) with a password here. Unless that name logs in by other means, \
+                    check its spelling, or add it: \(hint("martlet user create \(name.shellWord)").onOneLine)
 
                     """)
             }

@@ -14,7 +14,7 @@ struct ConfirmationOptions: ParsableArguments {
     /// - Throws: `ExitCode.failure` unless the response is yes.
     func confirmDeletion(of subject: String, at cluster: String) throws {
         try confirm(
-            "Delete \(subject.printable), at \(cluster)? This cannot be undone.", declined: "nothing is deleted")
+            "Delete \(subject.onOneLine), at \(cluster)? This cannot be undone.", declined: "nothing is deleted")
     }
 
     /// Asks only on a terminal.

@@ -81,5 +81,5 @@ extension CheckClusterResponse {
         self.init(obstacles: [Obstacle(code: "cluster.unknown", reason: reason, remaining: 1)])
     }
 
-    var reasons: [String] { obstacles.map(\.reason.printable) }
+    var reasons: [String] { obstacles.map(\.reason.onOneLine) }
 }

@@ -25,7 +25,7 @@ extension CopyComparison {
             case .directory(let id): "the export of broker \(broker) lacks the log directory with the id \(id)\n"
             }
         }
-        return "cluster \(source.clusterID.printable)\n" + table.text + absences.joined()
+        return "cluster \(source.clusterID.onOneLine)\n" + table.text + absences.joined()
     }
 }
 
@@ -62,7 +62,7 @@ extension RecoveryPlan {
         list(
             "Revoked permissions and old passwords may return; check 'martlet acl list' and 'martlet user list'",
             unknowns)
-        return lines.map { "\($0.printable)\n" }.joined()
+        return lines.map { "\($0.onOneLine)\n" }.joined()
     }
 
     private func losses(of row: CopyComparison.Row) -> [String] {
@@ -100,13 +100,13 @@ extension RecoveryRefusal {
             "neither a broker nor etcd has a copy of the metadata\nRestore a snapshot of etcd, and run this command again."
         case .twoExports(let broker): "two files are exports of broker \(broker)\nGive only the newer one."
         case .otherCluster(.etcd, let id, let expected):
-            "etcd has the cluster \(id.printable) under this name, but the brokers belong to \(expected.printable)\n"
+            "etcd has the cluster \(id.onOneLine) under this name, but the brokers belong to \(expected.onOneLine)\n"
                 + "Correct martlet.metadata.store. If a new broker has founded that cluster by mistake, stop it, and delete "
                 + "the keys: etcdctl del --prefix /martlet/NAME/"
         case .otherCluster(let holder, let id, let expected):
-            "\(holder) belongs to the cluster \(id.printable), not to \(expected.printable)\nGive the files of one cluster."
+            "\(holder) belongs to the cluster \(id.onOneLine), not to \(expected.onOneLine)\nGive the files of one cluster."
         case .otherName(let broker, let prefix, let expected):
-            "broker \(broker) has the metadata of \(prefix.printable) in etcd, not of \(expected)\n"
+            "broker \(broker) has the metadata of \(prefix.onOneLine) in etcd, not of \(expected)\n"
                 + "Correct the name of the cluster in martlet.metadata.store."
         case .missing(let brokers):
             "what is missing may have newer metadata or records; nothing was changed\nAdd the files of 'martlet cluster "

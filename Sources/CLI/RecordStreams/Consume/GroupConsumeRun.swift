@@ -57,7 +57,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         guard !hasEnded else { return }
         progress.clear()
         let shown = partitions.isEmpty ? "nothing" : partitions.map(\.description).joined(separator: ", ")
-        session.terminal.writeError("group \(consumer.configuration.group.printable): reading \(shown)\n")
+        session.terminal.writeError("group \(consumer.configuration.group.onOneLine): reading \(shown)\n")
         open.formUnion(partitions)
         for partition in partitions { positions[partition] = nil }
         endIfAllIsRead()
@@ -96,7 +96,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         positions[position.partition] = nil
         progress.clear()
         session.terminal.writeError(
-            "group \(member.configuration.group.printable): \(session.describe(position, of: consumer))\n")
+            "group \(member.configuration.group.onOneLine): \(session.describe(position, of: consumer))\n")
     }
 
     package func groupConsumer(
@@ -146,7 +146,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         unwritten[partition] = offset
         end(.failure)
         session.terminal.writeError(
-            "group \(member.configuration.group.printable): stays at offset \(offset) of \(partition). To go on, add a condition "
+            "group \(member.configuration.group.onOneLine): stays at offset \(offset) of \(partition). To go on, add a condition "
                 + "that rules this record out, or use 'martlet group reset-offsets'\n")
     }
 

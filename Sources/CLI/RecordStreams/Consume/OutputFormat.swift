@@ -1,6 +1,5 @@
 import MartletArgumentParsing
 import MartletBytes
-import MartletCommandSession
 import MartletKafkaClientCore
 import MartletPlainText
 import MartletRecords
@@ -21,12 +20,11 @@ package enum OutputFormat {
 
     /// Appends a record.
     ///
-    /// - Parameter isForTerminal: whether its control characters are escaped.
+    /// - Parameter isForTerminal: whether the output goes to a terminal.
     func append(
         _ record: ConsumedRecord, _ partition: TopicPartition, _ decoded: DecodedParts, null: [UInt8],
         isForTerminal: Bool, to output: inout [UInt8]
     ) {
-        let start = output.count
         switch self {
         case .text(let separator):
             if let separator {
@@ -41,9 +39,8 @@ package enum OutputFormat {
             output.appendJSON(record, partition, decoded)
             output.append(UInt8(ascii: "\n"))
         case .template(let template):
-            return template.append(record, partition, decoded, null: null, isForTerminal: isForTerminal, to: &output)
+            template.append(record, partition, decoded, null: null, isForTerminal: isForTerminal, to: &output)
         }
-        if isForTerminal { output.escape(from: start) }
     }
 }
 
@@ -92,8 +89,8 @@ package struct OutputTemplate: ExpressibleByArgument {
         isForTerminal: Bool, to output: inout [UInt8]
     ) {
         for part in parts {
-            let start = output.count
             switch part {
+            case .text(let bytes) where isForTerminal: output += bytes.replacing([0x1B], with: Style.escape.utf8)
             case .text(let bytes): output.append(contentsOf: bytes)
             case .field(.topic): output.append(contentsOf: partition.topic.utf8)
             case .field(.partition): output.append(contentsOf: "\(partition.partition)".utf8)
@@ -104,7 +101,6 @@ package struct OutputTemplate: ExpressibleByArgument {
             case .field(.value): output.append(decoded[.value], or: record.value, null: null)
             case .field(.headers): output.append(headers: record.headers, null: null)
             }
-            if isForTerminal, case .field = part { output.escape(from: start) }
         }
         output.append(UInt8(ascii: "\n"))
     }
@@ -113,11 +109,6 @@ package struct OutputTemplate: ExpressibleByArgument {
 extension [UInt8] {
     mutating func append(bytes: UnsafeRawBufferPointer?, null: [UInt8]) {
         if let bytes { append(contentsOf: bytes) } else { append(contentsOf: null) }
-    }
-
-    fileprivate mutating func escape(from start: Int) {
-        let escaped = self[start...].escapedForTerminal
-        replaceSubrange(start..., with: escaped)
     }
 
     fileprivate mutating func append(_ decoded: DecodedPart?, or bytes: UnsafeRawBufferPointer?, null: [UInt8]) {

@@ -9,7 +9,7 @@ package struct RecordOutput {
     let format: OutputFormat
     /// The text that stands for null.
     let null: [UInt8]
-    /// Whether control characters are escaped.
+    /// Whether the output goes to a terminal, which then gets the colours of a template.
     let isForTerminal: Bool
     /// Writes the collected output. Returns false if nothing more can be written.
     let write: ([UInt8]) -> Bool

@@ -53,9 +53,9 @@ final class ShareWaitNotes {
     private func reportSkippedRecords(in positions: [TopicPartition: ShareProgress]) {
         let count = positions.values.reduce(0) { $0 &+ ($1.details?.skipped ?? 0) }
         guard count > 0 else { return }
-        let reset = session.hint("martlet group reset-offsets \(group.printable) --all-topics --to-earliest --execute")
+        let reset = session.hint("martlet group reset-offsets \(group.onOneLine) --all-topics --to-earliest --execute")
         session.terminal.warn(
-            "group \(group.printable) began at the end, and has skipped \(counted(count, "earlier record")). "
+            "group \(group.onOneLine) began at the end, and has skipped \(counted(count, "earlier record")). "
                 + "To get them, stop its workers and run: \(reset)")
     }
 }

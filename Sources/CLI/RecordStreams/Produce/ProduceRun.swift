@@ -209,7 +209,7 @@ package final class ProduceRun {
     private func refuseNextLine(because reason: String, advice: String? = nil) {
         lineNumber += 1
         _ = lines.lost(lineNumber, skippedBefore: skippedCount)
-        session.terminal.writeError("error: line \(lineNumber): \(reason.printable)\n")
+        session.terminal.writeError("error: line \(lineNumber): \(reason.onOneLine)\n")
         if let advice { session.terminal.writeError("\(advice)\n") }
         endInput()
     }

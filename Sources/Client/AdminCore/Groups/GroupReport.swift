@@ -119,7 +119,7 @@ package struct GroupReport: Equatable {
     /// Error messages about all that could not be found out.
     package var problems: [String] {
         guard unknownEnds.isEmpty, let stuckProblem else { return problemsOfEnds }
-        return ["group \(description.name.printable): it is not known whether it is stuck: \(stuckProblem)"]
+        return ["group \(description.name.onOneLine): it is not known whether it is stuck: \(stuckProblem)"]
     }
 
     /// One for each kind of error.
@@ -136,7 +136,7 @@ package struct GroupReport: Equatable {
         return byCode.compactMap { _, partitions in
             guard let first = partitions.first, let error = unknownEnds[first] else { return nil }
             let others = partitions.count > 1 ? " and \(counted(partitions.count - 1, "other partition"))" : ""
-            return "group \(description.name.printable): the end of \(first)\(others) is not known: \(error)"
+            return "group \(description.name.onOneLine): the end of \(first)\(others) is not known: \(error)"
         }
     }
 

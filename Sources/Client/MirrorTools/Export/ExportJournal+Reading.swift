@@ -25,7 +25,7 @@ extension ExportJournal {
 
     private func loadTables(of topic: String) -> Result<[TopicPartition: OffsetTable], ClientError> {
         do { return .success(try tables()) } catch {
-            return .failure(ClientError(.malformedResponse, "reading \(topic): \(error.description.printable)"))
+            return .failure(ClientError(.malformedResponse, "reading \(topic): \(error.description.onOneLine)"))
         }
     }
 }

@@ -95,7 +95,7 @@ package final class MirrorExport {
     func note(_ text: String) {
         if notes.count >= MirrorExport.maximumNotes { notes = [] }
         guard notes.insert(text).inserted else { return }
-        session.report(.message("note: \(text.printable)"))
+        session.report(.message("note: \(text.onOneLine)"))
     }
 
     // MARK: Rounds

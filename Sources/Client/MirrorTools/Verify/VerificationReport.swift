@@ -53,7 +53,7 @@ package struct VerificationReport {
         lines.append(
             "\(counted(total(\.equal), "record")) equal, \(different == 0 ? "no difference" : counted(different, "difference"))"
                 + (problems.isEmpty ? "" : ", \(counted(problems.count, "partition")) not compared"))
-        return (table.isEmpty ? "" : table.text(width: width)) + lines.map { $0.printable + "\n" }.joined()
+        return (table.isEmpty ? "" : table.text(width: width)) + lines.map { $0.onOneLine + "\n" }.joined()
     }
 
     /// One for each partition.

@@ -48,7 +48,7 @@ extension UserAdmin {
             let count = users[Name(user)]?.previousPasswordConnections ?? 0
             guard count > 0 else { return completion(.success(())) }
             let reason = """
-                broker \(broker) still has \(counted(count, "connection")) with the previous password of \(user.printable). \
+                broker \(broker) still has \(counted(count, "connection")) with the previous password of \(user.onOneLine). \
                 Give those clients the new one, or cut them off with 'martlet user retire --force'
                 """
             completion(.failure(ClientError(.broker(.policyViolation), reason)))

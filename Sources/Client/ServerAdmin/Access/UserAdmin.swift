@@ -127,7 +127,7 @@ public struct UserAdmin {
         let described = orFail(completion) { (users: [Name: DescribedUser]) in
             guard let found = users[Name(user)] else {
                 return completion(
-                    .failure(ClientError(.broker(.resourceNotFound), "there is no user \(user.printable)")))
+                    .failure(ClientError(.broker(.resourceNotFound), "there is no user \(user.onOneLine)")))
             }
             completion(.success(found))
         }

@@ -74,10 +74,10 @@ extension ReplicaFinding {
     /// For example `orders-3 at offsets 10 to 19`.
     var text: String {
         guard !topic.isEmpty else { return "a topic that this user may not describe" }
-        guard startOffset < endOffset else { return "\(topic)-\(partition) (\(detail))".printable }
+        guard startOffset < endOffset else { return "\(topic)-\(partition) (\(detail))".onOneLine }
         let last = endOffset - 1
         let offsets = last == startOffset ? "offset \(last)" : "offsets \(startOffset) to \(last)"
-        return "\(topic)-\(partition) at \(offsets)".printable
+        return "\(topic)-\(partition) at \(offsets)".onOneLine
     }
 
     fileprivate var json: JSON {

@@ -86,7 +86,7 @@ package struct VerificationReport {
         if repairedOffsets > 0 { summary += ", repaired \(counted(repairedOffsets, "offset"))" }
         let trouble = isDamaged ? "damage remains" : "not everything could be checked"
         lines.append("\(summary): \(isIntact ? successText : trouble)")
-        return lines.map { "\($0.printable)\n" }.joined()
+        return lines.map { "\($0.onOneLine)\n" }.joined()
     }
 
     package var json: JSON {

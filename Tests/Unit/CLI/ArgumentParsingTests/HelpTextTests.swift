@@ -60,7 +60,7 @@ struct HelpTextTests {
         #expect(!Style(isTerminal: true, environment: ["TERM": "dumb"]).isColored)
         #expect(!Style(isTerminal: false, environment: [:]).isColored)
         #expect(Style.plain.red("x") == "x")
-        #expect(Style(isColored: true).red("x") == "\u{1B}[31mx\u{1B}[0m")
+        #expect(Style(isColored: true).red("x") == "\(Style.escape)[31mx\(Style.escape)[0m")
     }
 
     @Test func aUsageErrorShowsTheWayOut() throws {

@@ -180,7 +180,7 @@ import Testing
             (failure(501, code: "NotImplemented"), .refused("501 NotImplemented")),
             (failure(400, code: "ExpiredToken"), .invalidCredentials("400 ExpiredToken")),
             (failure(403, code: "RequestTimeTooSkewed"), .clockSkew),
-            (failure(400, code: "Two\nLines"), .refused("400 Two\\u{a}Lines")),
+            (failure(400, code: "Two\nLines"), .refused("400 Two\\u000aLines")),
             (
                 failure(301, code: "PermanentRedirect", headers: ["x-amz-bucket-region": "eu-west-1"]),
                 .wrongRegion(expected: "eu-west-1")

@@ -92,7 +92,7 @@ struct AclRuleArguments: ParsableArguments {
     func newRules(_ permission: AclPermission) throws -> [AclBinding] {
         let new = try rules(permission).map(\.portable)
         for rule in new {
-            if let objection = AclBinding.objection(to: [rule]) { throw ValidationError(objection.printable) }
+            if let objection = AclBinding.objection(to: [rule]) { throw ValidationError(objection.onOneLine) }
         }
         return new
     }
@@ -123,6 +123,6 @@ extension AclBinding {
             principal.argumentText.shellWord, operation.name, option, name,
             host == "*" ? "" : "--host \(host.text.shellWord)",
         ]
-        .filter { !$0.isEmpty }.joined(separator: " ").printable
+        .filter { !$0.isEmpty }.joined(separator: " ").onOneLine
     }
 }

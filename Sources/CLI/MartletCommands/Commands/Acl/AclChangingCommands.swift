@@ -99,7 +99,7 @@ struct AclRevokeCommand: ParsableCommand {
                 for each in revoked { show(each, session) }
                 let removed = Set(revoked.map(\.rule.canonical))
                 let missing = rules.filter { !removed.contains($0.canonical) }
-                for rule in missing { session.terminal.writeError("there is no rule to \(rule.text.printable)\n") }
+                for rule in missing { session.terminal.writeError("there is no rule to \(rule.text.onOneLine)\n") }
                 warnOfRemainingAccess(after: rules, removed: revoked.map(\.rule), session) {
                     session.finish(missing.isEmpty ? .success : .failure)
                 }
@@ -109,7 +109,7 @@ struct AclRevokeCommand: ParsableCommand {
 
     private func show(_ revoked: RevokedRule, _ session: ClusterSession) {
         let rule = revoked.rule
-        session.write(output.choose("removed: \(rule.text.printable)\n", result: "removed", of: rule.json))
+        session.write(output.choose("removed: \(rule.text.onOneLine)\n", result: "removed", of: rule.json))
         guard revoked.wasMirrored else { return }
         session.terminal.warn("a mirror may add this rule again, unless you remove it at the source")
     }
@@ -162,7 +162,7 @@ struct AclSuggestCommand: ParsableCommand {
     private func suggest(_ rules: [AclBinding], _ session: ClusterSession) {
         if rules.isEmpty { session.terminal.writeError("no rule is missing for what was observed\n") }
         for rule in rules where !rule.isSafeToSuggest {
-            session.write(output.choose("# not suggested: \(rule.text.printable)\n", result: "unsafe", of: rule.json))
+            session.write(output.choose("# not suggested: \(rule.text.onOneLine)\n", result: "unsafe", of: rule.json))
         }
         let safe = rules.filter(\.isSafeToSuggest)
         if mode.execute { return session.add(safe, output) { session.finish() } }
@@ -186,7 +186,7 @@ extension ClusterSession {
             rules,
             report: {
                 for rule in $0 {
-                    self.write(output.choose("added: \(rule.text.printable)\n", result: "added", of: rule.json))
+                    self.write(output.choose("added: \(rule.text.onOneLine)\n", result: "added", of: rule.json))
                 }
             },
             completion: orFail(completion))

@@ -97,7 +97,7 @@ struct AclExplainCommand: ParsableCommand {
         if case .rule(let rule) = ruling, !ruling.isAllowed { command = "revoke --deny \(rule.arguments)" }
         let advice = command.map { "  to change that: \(session.hint("martlet acl \($0)"))\n" } ?? ""
         return "\(principal) may \(ruling.isAllowed ? "" : "not ")\(operation.name) \(resource)\n"
-            + "  because: \(ruling.description.printable)\n\(advice)"
+            + "  because: \(ruling.description.onOneLine)\n\(advice)"
     }
 }
 

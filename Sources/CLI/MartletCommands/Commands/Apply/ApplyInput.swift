@@ -52,7 +52,7 @@ struct ApplyInput {
 
     /// As in `shop.yaml, line 7: the reason`.
     func message(_ reason: String, line: Int) -> String {
-        "\(path == "-" ? "standard input" : path), line \(line): \(reason)".printable
+        "\(path == "-" ? "standard input" : path), line \(line): \(reason)".onOneLine
     }
 
     /// No error names the file or the variable, since somebody may have put the password itself there.

@@ -84,10 +84,10 @@ final class ApplyRun {
         var text = ""
         for change in plan.changes {
             let risks = change.risks.isEmpty ? "" : " [\(change.riskNames.joined(separator: ", "))]"
-            text += output.choose("plan: \(change.action.text.printable)\(risks)\n", result: "planned", of: change.json)
+            text += output.choose("plan: \(change.action.text.onOneLine)\(risks)\n", result: "planned", of: change.json)
         }
         for leftover in plan.leftovers {
-            let line = "kept, though not in the file: \(leftover.text.printable)\n"
+            let line = "kept, though not in the file: \(leftover.text.onOneLine)\n"
             text += output.choose(line, result: "kept", ["text": .string(leftover.text)])
         }
         return session.write(text)
@@ -183,7 +183,7 @@ final class ApplyRun {
     // MARK: Output
 
     private func show(_ outcome: Outcome, of change: Change) {
-        let line = "\(outcome.rawValue): \(change.action.text.printable)\n"
+        let line = "\(outcome.rawValue): \(change.action.text.onOneLine)\n"
         session.write(output.choose(line, result: outcome.rawValue, of: change.json))
     }
 

@@ -35,10 +35,10 @@ extension ClientReport {
         }
         for instance in instances {
             let owner = instance.user.map { " of \($0)" } ?? ""
-            let source = "\(instance.reported.software)\(owner) on \(instance.reported.host)".printable
+            let source = "\(instance.reported.software)\(owner) on \(instance.reported.host)".onOneLine
             var text = style.bold("What \(source) has reported, \(Waiting.text(instance.ageMs)) ago") + "\n"
             if !instance.figures.isEmpty { text += Self.table(of: instance.figures) }
-            if let remark = instance.remark { text += "\(remark.printable)\n" }
+            if let remark = instance.remark { text += "\(remark.onOneLine)\n" }
             paragraphs.append(text)
         }
         if omittedInstances > 0 { paragraphs.append("\(counted(omittedInstances, "instance")) not shown.\n") }

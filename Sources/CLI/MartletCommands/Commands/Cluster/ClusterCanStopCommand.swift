@@ -45,7 +45,7 @@ struct ClusterCanStopCommand: ParsableCommand {
 
     private func text(of answer: CheckClusterResponse) -> String {
         let parts = answer.machineBrokers.map { "broker \($0)" } + answer.machineMembers.map { "member \($0) of etcd" }
-        let subject = "machine \(machine)" + (parts.isEmpty ? "" : " (\(parts.joined(separator: ", ").printable))")
+        let subject = "machine \(machine)" + (parts.isEmpty ? "" : " (\(parts.joined(separator: ", ").onOneLine))")
         if answer.obstacles.isEmpty {
             return "yes: \(subject) \(answer.isMachineDown ? "is down already" : "may be stopped")\n"
         }

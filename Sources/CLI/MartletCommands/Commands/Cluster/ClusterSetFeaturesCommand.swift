@@ -48,11 +48,11 @@ struct ClusterSetFeaturesCommand: ParsableCommand {
         var levels: [String: Int16] = [:]
         for assignment in assignments {
             guard let level = Int16(assignment.value), level >= 0 else {
-                let text = assignment.argumentText.printable
+                let text = assignment.argumentText.onOneLine
                 throw ValidationError("'\(text)' is not FEATURE=LEVEL, as in share.version=2")
             }
             let feature = assignment.key
-            guard levels[feature] == nil else { throw ValidationError("\(feature.printable) is named twice") }
+            guard levels[feature] == nil else { throw ValidationError("\(feature.onOneLine) is named twice") }
             levels[feature] = level
         }
         return levels

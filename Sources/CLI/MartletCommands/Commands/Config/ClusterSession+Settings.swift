@@ -46,7 +46,7 @@ extension ClusterSession {
                 let setting = settings.first { $0.name == name }
                 guard setting != nil || resource.knownSettings.contains(name) else {
                     return refuse(
-                        "there is no setting \(name) for \(resource)".printable, resource.suggestion(for: [name]))
+                        "there is no setting \(name) for \(resource)".onOneLine, resource.suggestion(for: [name]))
                 }
                 if let setting, setting.isOwn(of: resource), setting.source != .startOfBroker { continue }
                 let origin = setting.map { "; its value comes from \($0.source.kafkaName)" } ?? ""
@@ -62,7 +62,7 @@ extension SettingOverride {
     func report(for resource: SettingsOwner, _ output: OutputOptions) -> String {
         let text = value.map { "set \(name)=\($0) for \(resource)" } ?? "unset \(name) for \(resource)"
         return output.choose(
-            text.printable + "\n", result: value == nil ? "unset" : "set",
+            text.onOneLine + "\n", result: value == nil ? "unset" : "set",
             of: resource.json.merging(JSON(members: ["name": .string(name), "value": .nullable(value)])))
     }
 }

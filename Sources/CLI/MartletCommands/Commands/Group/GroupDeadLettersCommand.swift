@@ -83,7 +83,7 @@ extension DeadLetterScan {
             text += "and \(counted(summary.ungroupedCount, "letter")) with further reasons\n"
         }
         if pendingCount > 0 {
-            let cause = pendingProblem.map { ": \($0.printable)" } ?? ""
+            let cause = pendingProblem.map { ": \($0.onOneLine)" } ?? ""
             text += "\(counted(pendingCount, "dead letter")) not written yet\(cause)\n"
         }
         if skippedCount > 0 {

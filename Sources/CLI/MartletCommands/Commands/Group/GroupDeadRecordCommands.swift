@@ -95,7 +95,7 @@ struct DeadRecordOptions: ParsableArguments {
         let result = action == .skip ? "skipped" : "redelivered"
         session.write(
             output.choose(
-                "\(text.printable)\n", result: result, ["group": .string(group), "record": .string("\(record)")]))
+                "\(text.onOneLine)\n", result: result, ["group": .string(group), "record": .string("\(record)")]))
     }
 }
 

@@ -29,7 +29,7 @@ struct GroupDeleteCommand: ParsableCommand {
         session.admin.groups.delete(name) { result in
             switch result {
             case .success:
-                session.write(output.choose("deleted \(name.printable)\n", result: "deleted", ["group": .string(name)]))
+                session.write(output.choose("deleted \(name.onOneLine)\n", result: "deleted", ["group": .string(name)]))
             case .failure(let error): session.report(error)
             }
             let isFailure = if case .failure = result { true } else { false }

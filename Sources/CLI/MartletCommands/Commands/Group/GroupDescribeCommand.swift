@@ -79,7 +79,7 @@ struct GroupDescribeCommand: ParsableCommand {
             let text = report.text(session.terminal.outputStyle)
             switch result {
             case .success(let timeline): completion(text + (timeline?.text ?? ""))
-            case .failure(let error): completion(text + "  no lag history: \(error.message.printable)\n")
+            case .failure(let error): completion(text + "  no lag history: \(error.message.onOneLine)\n")
             }
         }
     }
@@ -92,19 +92,19 @@ extension GroupDescription {
 
 extension GroupReport {
     func text(_ style: Style) -> String {
-        var head = [style.bold(description.name.printable), description.stateText, description.kind.rawValue]
+        var head = [style.bold(description.name.onOneLine), description.stateText, description.kind.rawValue]
         if !["consumer", "", description.kind.rawValue].contains(description.protocolType) {
-            head.append("protocol \(description.protocolType.printable)")
+            head.append("protocol \(description.protocolType.onOneLine)")
         }
         if let epoch = description.epoch { head.append("epoch \(epoch)") }
-        if !description.assignor.isEmpty { head.append("assignor \(description.assignor.printable)") }
+        if !description.assignor.isEmpty { head.append("assignor \(description.assignor.onOneLine)") }
         head.append("coordinator \(description.coordinator)")
         var text = head.joined(separator: "  ") + "\n"
         let notes = lagNotes.map { "  \($0)\n" }.joined()
         if description.kind == .share { return text + shareText + notes }
         if !rows.isEmpty { text += table }
         for member in description.members where member.assignment.isEmpty {
-            text += "  \(member.id.printable) (\(member.whereabouts)) has no partitions\n"
+            text += "  \(member.id.onOneLine) (\(member.whereabouts)) has no partitions\n"
         }
         if waitingCount > 0, rows.count > 1 {
             let age = lagMilliseconds.map { ", the oldest for \(Waiting.text($0))" } ?? ""
@@ -172,7 +172,7 @@ extension GroupDescription.Member {
     /// The member's client ID and host as readable text: `app on 10.0.0.7`. The instance ID follows if there is one.
     var whereabouts: String {
         let instance = instanceId.map { ", instance \($0)" } ?? ""
-        return "\(clientId) on \(host)\(instance)".printable
+        return "\(clientId) on \(host)\(instance)".onOneLine
     }
 }
 

@@ -73,7 +73,7 @@ struct GroupExplainCommand: ParsableCommand {
     }
 
     private func show(_ history: GroupHistory?, _ report: GroupReport?, _ session: ClusterSession) {
-        let command = session.hint("martlet group describe \(group.printable)")
+        let command = session.hint("martlet group describe \(group.onOneLine)")
         let story = GroupTimeline(group: group, history: history, report: report, command: command)
         session.write(story.text(session.terminal.outputStyle))
         let hasProblems = report.map(session.reportProblems) ?? false

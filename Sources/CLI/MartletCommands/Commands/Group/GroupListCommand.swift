@@ -34,7 +34,7 @@ struct GroupListCommand: ParsableCommand {
                 let status: ExitCode = all.problems.isEmpty ? .success : .failure
                 for problem in all.problems { session.report(problem, "; its groups are missing") }
                 guard format.json || format.long || session.terminal.isOutputInteractive else {
-                    session.write(groups.map { "\($0.name.printable)\n" }.joined())
+                    session.write(groups.map { "\($0.name)\n" }.joined())
                     return session.finish(status)
                 }
                 session.call({ session.admin.groups.summarize(groups, completion: $0) }) {

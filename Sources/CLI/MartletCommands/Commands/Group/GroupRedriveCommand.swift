@@ -115,7 +115,7 @@ struct GroupRedriveCommand: ParsableCommand {
         for warning in warnings {
             if mode.execute {
                 try confirmation.requireConfirmation(
-                    warning: warning.printable, action: "Send them", declined: "nothing is sent")
+                    warning: warning.onOneLine, action: "Send them", declined: "nothing is sent")
             } else {
                 Terminal.current().warn(warning)
             }
@@ -144,8 +144,8 @@ struct GroupRedriveCommand: ParsableCommand {
     private func show(_ total: Redrive.Tally, of redrive: Redrive, otherReaders: [String], _ session: ClusterSession) {
         let hasFailed = total.hasFailed(isDryRun: !mode.execute)
         let isComplete = redrive.rest.ranges.isEmpty && !hasFailed
-        var text = total.gone.map { "gone: \($0.printable)\n" }.joined()
-        text += total.refused.map { "refused: \($0.record.printable): \($0.reason.printable)\n" }.joined()
+        var text = total.gone.map { "gone: \($0.onOneLine)\n" }.joined()
+        text += total.refused.map { "refused: \($0.record.onOneLine): \($0.reason.onOneLine)\n" }.joined()
         if total.looping > 0 {
             text += "left out by --max-redrives \(maxRedrives): \(counted(total.looping, "record"))\n"
         }
@@ -187,6 +187,6 @@ struct GroupRedriveCommand: ParsableCommand {
 extension ClusterSession {
     /// Such a wait needs no limit: every run has an end, and the lock of one that has died ends within seconds.
     func reportWaitForRedrive(of group: String) {
-        terminal.writeError("waiting for another redrive of \(group.printable) to end\n")
+        terminal.writeError("waiting for another redrive of \(group.onOneLine) to end\n")
     }
 }

@@ -115,10 +115,10 @@ extension GroupReport {
             notes.append("the group began at the end, and has skipped \(counted(details.skipped, "earlier record"))")
         }
         if details.dying > 0 {
-            let reason = details.problem.map { ": \($0.printable)" } ?? ""
+            let reason = details.problem.map { ": \($0.onOneLine)" } ?? ""
             notes.append("\(counted(details.dying, "dead letter")) not written yet\(reason)")
         }
-        if let problem = details.deliveryProblem { notes.append("later records wait: \(problem.printable)") }
+        if let problem = details.deliveryProblem { notes.append("later records wait: \(problem.onOneLine)") }
         return notes.map { "\(row.partition): \($0)" }
     }
 }

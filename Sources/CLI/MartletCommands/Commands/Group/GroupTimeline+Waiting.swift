@@ -38,7 +38,7 @@ extension GroupHistory.Member {
     /// The member's client ID and host as readable text: `app on 10.0.0.7`.
     var whereabouts: String {
         let instance = instanceId.map { ", instance \($0)" } ?? ""
-        return "\(clientId) on \(host)\(instance)".printable
+        return "\(clientId) on \(host)\(instance)".onOneLine
     }
 }
 

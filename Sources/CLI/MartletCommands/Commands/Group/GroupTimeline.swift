@@ -17,7 +17,7 @@ struct GroupTimeline {
     let command: String
 
     func text(_ style: Style) -> String {
-        var text = "\(style.bold(group.printable)) \(status)\n"
+        var text = "\(style.bold(group.onOneLine)) \(status)\n"
         if let history {
             text += "\n" + rebalances(history)
             if let report { text += waiting(history, report) }
@@ -53,7 +53,7 @@ struct GroupTimeline {
         }
         let last = history.events[index]
         let cause = last.member.map { " (\($0.whereabouts))" } ?? ""
-        var text = "The last rebalance began at \(Instant.text(last.time)): \(last.reason.printable)\(cause)."
+        var text = "The last rebalance began at \(Instant.text(last.time)): \(last.reason.onOneLine)\(cause)."
         if let end = history.events[index...].first(where: { $0.kind == Kind.ended }) {
             text += " It took \(Waiting.text(max(0, end.time &- last.time)))."
         }
@@ -112,7 +112,7 @@ struct GroupTimeline {
         for row in behind.prefix(GroupTimeline.laggardsShown) {
             let age = row.lagMilliseconds(now: report.now).map { ", the oldest for \(Waiting.text($0))" } ?? ""
             let reader =
-                row.member.map { "read by \($0.id.printable) (\($0.whereabouts))" } ?? "not assigned to any member"
+                row.member.map { "read by \($0.id.onOneLine) (\($0.whereabouts))" } ?? "not assigned to any member"
             text += "  \(row.partition): \(row.lag ?? 0)\(age), \(reader)\n"
         }
         if behind.count > GroupTimeline.laggardsShown {

@@ -55,7 +55,7 @@ final class OffsetReset {
     private func announceCreation(as type: GroupType) {
         let verb = executes ? "is" : "would be"
         session.terminal.writeError(
-            "there is no group \(group.printable): it \(verb) created as a \(type.rawValue) group\n")
+            "there is no group \(group.onOneLine): it \(verb) created as a \(type.rawValue) group\n")
     }
 
     private func refuse(_ group: GroupDescription) {
@@ -113,7 +113,7 @@ final class OffsetReset {
             var seen: Set<String> = []
             for error in errors where seen.insert(error.message).inserted { session.report(error) }
             guard errors.isEmpty else { return session.finish(.failure) }
-            session.terminal.writeError("set \(counted(plan.moves.count, "offset")) of group \(group.printable)\n")
+            session.terminal.writeError("set \(counted(plan.moves.count, "offset")) of group \(group.onOneLine)\n")
             session.finish()
         }
     }

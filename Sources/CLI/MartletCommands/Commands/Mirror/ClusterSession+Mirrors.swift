@@ -62,7 +62,7 @@ extension ClusterSession {
 
     /// Prints an error with advice, and ends the command.
     func refuse(_ reason: String, advice: String) {
-        terminal.writeError("\(terminal.errorStyle.red("error")): \(reason.printable)\n\(advice)\n")
+        terminal.writeError("\(terminal.errorStyle.red("error")): \(reason.onOneLine)\n\(advice)\n")
         finish(.failure)
     }
 }

@@ -105,7 +105,7 @@ struct ImportCommand: ParsableCommand {
             case .failure(let error):
                 session.write(
                     output.choose(
-                        "\(setting.name) is not set: \(error)".printable + "\n", result: "failed",
+                        "\(setting.name) is not set: \(error)".onOneLine + "\n", result: "failed",
                         ["name": .string(setting.name), "error": .string("\(error)")]))
             }
             set(changes.dropFirst(), session, completion: completion)
@@ -133,7 +133,7 @@ struct ImportCommand: ParsableCommand {
         session.write(
             """
             \((state + lag).joined(separator: ", "))
-            \(notes.map { "  \($0.printable)\n" }.joined())
+            \(notes.map { "  \($0.onOneLine)\n" }.joined())
             Next:
               1. Do what the list above says.
               2. See how far the mirror is:  \(session.hint("martlet mirror status"))

@@ -77,7 +77,7 @@ struct MirrorCreateCommand: ParsableCommand {
                     result: "created", of: status.json)
             )
             for remark in status.remarks + status.contextLines {
-                session.terminal.writeError("note: \(remark.printable)\n")
+                session.terminal.writeError("note: \(remark.onOneLine)\n")
             }
             session.terminal.writeError("'\(session.hint("martlet mirror status"))' shows how far it is.\n")
             session.finish()

@@ -60,7 +60,7 @@ struct MirrorPromoteCommand: ParsableCommand {
         }
         var text =
             "promoted \(counted(status.topics.count, "topic")) of \(name)\n" + (table.isEmpty ? "" : table.fitted)
-        text += warnings.map { "\($0.printable)\n" }.joined()
+        text += warnings.map { "\($0.onOneLine)\n" }.joined()
         let subject = status.json.merging(JSON(members: ["warnings": .strings(warnings)]))
         session.write(output.choose(text, result: "promoted", of: subject))
         session.finish()

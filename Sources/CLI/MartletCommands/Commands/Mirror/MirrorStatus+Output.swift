@@ -10,7 +10,7 @@ import MartletServerAdmin
 extension MirrorStatus {
     /// - Parameter hint: completes a suggested command.
     func text(_ style: Style, hint: (String) -> String) -> String {
-        var head = [style.bold(name), "from \(self[.source] ?? "")".printable, stateText]
+        var head = [style.bold(name), "from \(self[.source] ?? "")".onOneLine, stateText]
         if let limit = self[.bytesPerSecond].flatMap({ Int64($0) }) { head.append("at most \(byteCountText(limit))/s") }
         if roundAgeMs >= 0 { head += [counted(groups, "group"), counted(schemas, "schema")] }
         var table = TextTable(
@@ -23,10 +23,10 @@ extension MirrorStatus {
             table.append(
                 [name, "\(partition.mirroringState)"] + numbers + [isTimed ? Waiting.text(partition.behindMs) : "-"])
         }
-        let nothing = "  no topic of the source matches \(self[.topics] ?? "")".printable + "\n"
+        let nothing = "  no topic of the source matches \(self[.topics] ?? "")".onOneLine + "\n"
         let notes = troubles + gapLines + abortedLines + remarks + contextLines
         return head.joined(separator: "  ") + "\n"
             + (table.isEmpty && problem == nil ? nothing : table.isEmpty ? "" : table.fitted)
-            + notes.map { "  \($0.printable)\n" }.joined() + haltAdvice(hint)
+            + notes.map { "  \($0.onOneLine)\n" }.joined() + haltAdvice(hint)
     }
 }

@@ -126,7 +126,7 @@ extension QueueCreation {
             let partitions = counted(startedPartitionCount, "partition")
             lines.append("started group \(queue.group) at the first job of \(partitions)")
         }
-        return lines.map { "\($0.printable)\n" }.joined()
+        return lines.map { "\($0.onOneLine)\n" }.joined()
     }
 
     private func purpose(of kind: QueueResource.Kind) -> String {

@@ -40,7 +40,7 @@ struct QueueDeleteCommand: ParsableCommand {
                     show(deletion, as: "incomplete", in: session)
                     session.report(error)
                     session.terminal.writeError(
-                        "To delete the rest, repeat the command with --group \(deletion.group.printable).\n")
+                        "To delete the rest, repeat the command with --group \(deletion.group.onOneLine).\n")
                     session.finish(.failure)
                 }
             }
@@ -48,7 +48,7 @@ struct QueueDeleteCommand: ParsableCommand {
     }
 
     private func show(_ deletion: QueueDeletion, as result: String, in session: ClusterSession) {
-        let text = deletion.deletedParts.map { "deleted \($0.printable)\n" }.joined()
+        let text = deletion.deletedParts.map { "deleted \($0.onOneLine)\n" }.joined()
         let json = JSON(members: [
             "queue": .string(deletion.name), "group": .string(deletion.group),
             "deleted": .strings(deletion.deletedParts),

@@ -27,7 +27,7 @@ struct QueueDescribeCommand: ParsableCommand {
                 if let problem = queues.problems.first { return session.fail(problem) }
                 guard !queues.items.isEmpty else {
                     return session.refuse(
-                        "no share group has a position in \(name.printable)", "'martlet queue list' shows the queues.")
+                        "no share group has a position in \(name.onOneLine)", "'martlet queue list' shows the queues.")
                 }
                 describe(queues.items[...], in: session, hasFailed: false)
             }

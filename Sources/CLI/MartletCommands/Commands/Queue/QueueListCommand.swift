@@ -26,7 +26,7 @@ struct QueueListCommand: ParsableCommand {
                     session.write(table(of: queues.items))
                 } else {
                     let names = Set(queues.items.flatMap(\.group.topics)).sorted()
-                    session.write(names.map { "\($0.printable)\n" }.joined())
+                    session.write(names.map { "\($0)\n" }.joined())
                 }
                 for problem in queues.problems { session.report(problem) }
                 session.finish(queues.problems.isEmpty ? .success : .failure)

@@ -28,7 +28,7 @@ extension ClusterSession {
         let number = value.map { JSON.number($0.quotaText) } ?? .null
         write(
             output.choose(
-                "\(what) for \(entity.text.printable)\n", result: value == nil ? "unset" : "set",
+                "\(what) for \(entity.text.onOneLine)\n", result: value == nil ? "unset" : "set",
                 ["entity": entity.json, "name": .string(key), "value": number]))
     }
 }

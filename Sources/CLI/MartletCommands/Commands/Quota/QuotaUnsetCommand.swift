@@ -39,7 +39,7 @@ struct QuotaUnsetCommand: ParsableCommand {
             if stored.contains(where: { $0.values[key] != nil }) {
                 session.report(quota: key, value: nil, of: target.entity, output)
             } else {
-                session.terminal.writeError("there is no quota \(key) for \(target.entity.text.printable)\n")
+                session.terminal.writeError("there is no quota \(key) for \(target.entity.text.onOneLine)\n")
                 status = .failure
             }
             if stored.contains(where: { $0.origins[key] != nil }) {

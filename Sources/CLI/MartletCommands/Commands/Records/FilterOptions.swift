@@ -57,7 +57,7 @@ struct FilterOptions: ParsableArguments {
 extension RecordFilter {
     /// Warns of fields that no record had, since a misspelt name would look like a search without a match.
     func warnOfMissingFields() {
-        for field in missingFields { Terminal.current().warn("no record had the field \(field.printable)") }
+        for field in missingFields { Terminal.current().warn("no record had the field \(field)") }
     }
 }
 
@@ -66,7 +66,7 @@ extension UnjudgedRecords {
     func report() {
         guard let summary else { return }
         let terminal = Terminal.current()
-        terminal.writeError("\(terminal.errorStyle.red("error")): \(summary.printable)\n")
+        terminal.writeError("\(terminal.errorStyle.red("error")): \(summary.onOneLine)\n")
     }
 }
 

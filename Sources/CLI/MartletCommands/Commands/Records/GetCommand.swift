@@ -93,10 +93,10 @@ struct GetCommand: ParsableCommand {
             return session.finish(.failure)
         }
         guard let found else {
-            return session.refuse("\(topic) has no record with the key \(key.printable)", nil, status: Self.notFound)
+            return session.refuse("\(topic) has no record with the key \(key.onOneLine)", nil, status: Self.notFound)
         }
         if found.deletion == nil || format.json { session.write(found.text) }
         guard let deletion = found.deletion else { return session.finish() }
-        session.refuse("the key \(key.printable) was deleted at \(deletion)", nil, status: Self.notFound)
+        session.refuse("the key \(key.onOneLine) was deleted at \(deletion)", nil, status: Self.notFound)
     }
 }

@@ -16,12 +16,12 @@ struct ProbeReport {
         if let bucket {
             lines.append("endpoint     \(bucket.endpoint)")
             lines.append("region       \(bucket.region)")
-            lines.append("credentials  \(bucket.credentialOrigin.printable)")
+            lines.append("credentials  \(bucket.credentialOrigin.onOneLine)")
         }
         lines.append("")
         lines += passedSteps.map { "\(style.green("ok"))      \($0.title)" }
         if let failure = outcome.failure {
-            lines.append("\(style.red("failed"))  \(failure.step.title): \("\(failure.error)".printable)")
+            lines.append("\(style.red("failed"))  \(failure.step.title): \("\(failure.error)".onOneLine)")
             if let advice = advice(for: failure) { lines += ["", advice] }
         }
         if !warnings.isEmpty { lines += [""] + warnings.map { "warning: \($0)" } }

@@ -39,7 +39,7 @@ struct RemoteCheckpointCommand: ParsableCommand {
     private func runRound(_ session: ClusterSession, deadline: MonotonicTime, attempt: Int) {
         let ended = session.orFail { (status: ManageBackupResponse) in
             if status.isPointComplete {
-                session.write(output.choose("wrote the restore point \(status.point.printable)\n", object: status.json))
+                session.write(output.choose("wrote the restore point \(status.point.onOneLine)\n", object: status.json))
                 return session.finish()
             }
             let wait = Self.backoff.wait(afterFailures: attempt)

@@ -43,7 +43,7 @@ struct RemoteStatusCommand: ParsableCommand {
                 guard !isRestored, let reason = status.failureReason else { return session.finish() }
                 return session.refuse(reason, nil)
             }
-            let progress = ([status.recoveryText] + status.problems).map { "\($0.printable)\n" }.joined()
+            let progress = ([status.recoveryText] + status.problems).map { "\($0.onOneLine)\n" }.joined()
             if progress != lastProgress { session.terminal.writeError(progress) }
             session.eventLoop.schedule(after: Self.pollInterval) { describe(session, lastProgress: progress) }
         }
@@ -90,7 +90,7 @@ extension ManageBackupResponse {
         if recoveringPartitions > 0 { lines.append("recovery        \(recoveryText)") }
         lines += problems.map { "problem         \($0)" }
         lines += damage.map { "damage          \($0.text)" }
-        return lines.map { "\($0.printable)\n" }.joined()
+        return lines.map { "\($0.onOneLine)\n" }.joined()
     }
 
     var json: JSON {

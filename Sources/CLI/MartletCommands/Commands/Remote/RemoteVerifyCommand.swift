@@ -56,7 +56,7 @@ struct RemoteVerifyCommand: ParsableCommand {
             lines.append(
                 "no point refers to \(counted(report.orphans.count, "object")) with \(size); --json lists them")
         }
-        return lines.map { "\($0.printable)\n" }.joined()
+        return lines.map { "\($0.onOneLine)\n" }.joined()
     }
 
     private func json(of report: StoreVerification.Report) -> JSON {

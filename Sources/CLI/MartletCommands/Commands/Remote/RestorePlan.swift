@@ -77,7 +77,7 @@ struct RestorePlan {
         lines.append(retention.offsetsText)
         lines.append("New records and schemas skip the offsets and ids that may have been given out since that time.")
         lines.append("Permissions and passwords that were revoked since that time are valid again.")
-        return lines.map { "\($0.printable)\n" }.joined()
+        return lines.map { "\($0.onOneLine)\n" }.joined()
     }
 
     private var sortedLosses: [(name: String, loss: PartitionLoss)] {

@@ -41,7 +41,7 @@ struct SchemaRegisterCommand: ParsableCommand {
             throw Terminal.current().show(
                 output.choose("the schema is \(known.title) already\n", result: "unchanged", of: known.json))
         case .registered(let added):
-            for warning in warnings { Terminal.current().warn(warning.printable) }
+            for warning in warnings { Terminal.current().warn(warning) }
             throw Terminal.current().show(
                 output.choose("registered \(added?.title ?? subject)\n", result: "registered", of: added?.json))
         }
@@ -86,7 +86,7 @@ struct SchemaCheckCommand: ParsableCommand {
             throw SchemaFailure("\(failure)\nFor the first schema of a subject add --allow-new.")
         case .compatible(let level):
             let warnings = client.warnings(about: schema, in: subject)
-            for warning in warnings { Terminal.current().warn(warning.printable) }
+            for warning in warnings { Terminal.current().warn(warning) }
             throw Terminal.current().show(
                 output.choose(
                     "the schema can be registered for \(place(level))\n", result: "compatible",

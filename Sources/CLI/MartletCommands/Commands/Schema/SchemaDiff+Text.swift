@@ -5,7 +5,7 @@ import MartletSchemaClient
 extension SchemaDiff {
     /// The lines that differ, with three lines around them, who can read whom, and the warnings.
     func text(_ style: Style) -> String {
-        let remarks = warnings.map { "warning: \($0.printable)\n" }.joined()
+        let remarks = warnings.map { "warning: \($0.onOneLine)\n" }.joined()
         return changes(style) + "\n" + verdict("New readers", "old records", backward)
             + verdict("Old readers", "new records", forward) + remarks
     }
@@ -24,6 +24,6 @@ extension SchemaDiff {
 
     private func verdict(_ readers: String, _ records: String, _ problems: [String]) -> String {
         if problems.isEmpty { return "\(readers) can read \(records).\n" }
-        return "\(readers) cannot read \(records):\n" + problems.map { "  \($0.printable)\n" }.joined()
+        return "\(readers) cannot read \(records):\n" + problems.map { "  \($0.onOneLine)\n" }.joined()
     }
 }

@@ -40,7 +40,7 @@ struct SchemaSampleCommand: ParsableCommand {
             try Terminal.current().write(output.choose("\(value)\n", object: object))
         }
         if let problem = sample.problem {
-            throw SchemaFailure("no valid sample of \(target.argumentText) can be made: \(problem.printable)")
+            throw SchemaFailure("no valid sample of \(target.argumentText) can be made: \(problem.onOneLine)")
         }
     }
 }

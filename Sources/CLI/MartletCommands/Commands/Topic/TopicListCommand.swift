@@ -42,7 +42,7 @@ struct TopicListCommand: ParsableCommand {
     private func listNames(_ session: ClusterSession) {
         session.call({ session.client.describeCluster(completion: $0) }) { cluster in
             let names = cluster.topics.values.filter { self.internal || !$0.isInternal }.map(\.name)
-            session.write(names.sorted().map { "\($0.printable)\n" }.joined())
+            session.write(names.sorted().map { "\($0)\n" }.joined())
             session.finish()
         }
     }

@@ -18,12 +18,12 @@ extension TransactionDescription {
     /// - Parameter open: what is open in its partitions, of any producer, ordered by offset.
     func text(_ open: [TopicPartition: [OpenTransaction]], now: WallTime, _ style: Style) -> String {
         let head = [
-            style.bold(id.printable), state.lowercasedWords.printable, "producer \(producerId)",
+            style.bold(id.onOneLine), state.lowercasedWords.onOneLine, "producer \(producerId)",
             "epoch \(producerEpoch)",
             "timeout \(Waiting.text(Int64(timeoutMs)))", "coordinator \(coordinator)",
         ]
         var text = head.joined(separator: "  ") + "\n"
-        if let clientHost { text += "  client \(clientId ?? "-") at \(clientHost)".printable + "\n" }
+        if let clientHost { text += "  client \(clientId ?? "-") at \(clientHost)".onOneLine + "\n" }
         if let startTimeMs { text += "  open for \(ageText(now: now)), since \(Instant.text(startTimeMs))\n" }
         var table = TextTable(["partition", "start offset", "holds last stable offset"], indentation: 2)
         for partition in partitions.sorted() {

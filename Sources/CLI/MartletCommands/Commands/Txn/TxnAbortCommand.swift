@@ -57,13 +57,13 @@ struct TxnAbortCommand: ParsableCommand {
         case .fenced(let transaction):
             session.write(
                 output.choose(
-                    "fenced the producer of \(transaction.id.printable), and aborted what it had not committed\n",
+                    "fenced the producer of \(transaction.id.onOneLine), and aborted what it had not committed\n",
                     result: "aborted", ["transactionalId": .string(transaction.id)]))
             session.finish()
         case .notOngoing(let transaction):
-            let state = transaction.state.lowercasedWords.printable
+            let state = transaction.state.lowercasedWords.onOneLine
             session.refuse(
-                "\(transaction.id.printable) has no ongoing transaction: its state is \(state)",
+                "\(transaction.id.onOneLine) has no ongoing transaction: its state is \(state)",
                 "If consumers still wait, try '\(session.hint("martlet txn find-hanging"))'.")
         case .markerWritten(let open):
             session.write(
@@ -81,7 +81,7 @@ struct TxnAbortCommand: ParsableCommand {
                   \(session.hint("martlet txn abort \(owner.id.shellWord)"))
                 """
             session.refuse(
-                "\(name(open)) does not hang: it belongs to \(owner.id.printable)",
+                "\(name(open)) does not hang: it belongs to \(owner.id.onOneLine)",
                 owner.isOngoing ? advice : "Its coordinator is ending it already.")
         }
     }

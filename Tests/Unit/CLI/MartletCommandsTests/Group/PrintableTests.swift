@@ -5,9 +5,13 @@ import Testing
 
 struct PrintableTests {
     @Test(arguments: [
-        ("billing", "billing"), ("a\nb", "a\\u{a}b"), ("\u{1b}[2J", "\\u{1b}[2J"), ("카프카 é", "카프카 é"),
-        ("a\r\nb\u{2028}", "a\\u{d}\\u{a}b\\u{2028}"), ("", ""),
-    ]) func namesStayOnTheirLine(name: String, shown: String) {
+        ("billing", "billing"), ("a\nb", #"a\u000ab"#), ("\u{1b}[2J", #"\u001b[2J"#), ("카프카 é", "카프카 é"),
+        ("a\r\nb\u{2028}", #"a\u000d\u000ab\u2028"#), ("", ""),
+    ]) func controlCharactersAreEscaped(name: String, shown: String) {
         #expect(name.printable == shown)
+    }
+
+    @Test func aNameOnOneLineKeepsItsOtherCharacters() {
+        #expect("a\r\nb\tc\u{1b}".onOneLine == #"a\u000d\u000ab\u0009c"# + "\u{1b}")
     }
 }

@@ -27,7 +27,7 @@ struct TopicPoints {
             rows += found.reversed().map { (store, $0) }
         }
         guard !rows.isEmpty else {
-            throw RemoteError.other("no complete restore point has the topic \(name.printable)")
+            throw RemoteError.other("no complete restore point has the topic \(name.onOneLine)")
         }
     }
 

@@ -36,7 +36,7 @@ struct TopicRestoreReport {
             "A group that is not listed gets no position, so its consumers may begin where auto.offset.reset says.",
         ]
         lines += plan.warnings
-        return lines.map { "\($0.printable)\n" }.joined()
+        return lines.map { "\($0.onOneLine)\n" }.joined()
     }
 
     private func list(_ items: [String]) -> String { items.isEmpty ? "-" : items.joined(separator: ", ") }

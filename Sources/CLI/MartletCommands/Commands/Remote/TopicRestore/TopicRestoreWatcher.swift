@@ -46,7 +46,7 @@ final class TopicRestoreWatcher {
                 return completion()
             case .success(let progress):
                 hasWaited = true
-                notice.show(progress.problems.map(\.printable), clearing: line)
+                notice.show(progress.problems.map(\.onOneLine), clearing: line)
                 line.show(Self.text(of: progress))
             case .failure(let error):
                 line.clear()
