@@ -33,6 +33,7 @@ public struct BrokerSettings: Sendable {
         reader.read(input.arguments)
         reader.resolvePlaceholders(input)
         reader.read(input.defaults.filter { reader.settings[$0.key] == nil })
+        reader.refuseMisspellings()
         reader.warnOfReplacedProtection()
         reader.setAddress(input.listenAddress, of: BrokerSetting.listeners.name, option: "--listen")
         reader.setAddress(input.advertisedAddress, of: BrokerSetting.advertisedListeners.name, option: "--advertise")
@@ -82,6 +83,15 @@ public struct BrokerSettings: Sendable {
 
 /// Reads the sources of settings. Each source replaces values of the earlier ones.
 private struct SettingsReader {
+    private struct Misspelling {
+        let key: MisspeltKey
+        let text: String
+        /// What is reported if it does not matter.
+        let warning: ConfigurationProblem
+        /// The key or the variable to write.
+        let correction: String
+    }
+
     let suggest: @Sendable (String, [String]) -> String?
     var settings: [String: BrokerSettings.Setting] = [:]
     var warnings: [ConfigurationProblem] = []
@@ -91,6 +101,8 @@ private struct SettingsReader {
     private var providerSettings: [String: (text: String, origin: ConfigurationOrigin)] = [:]
     /// The first value that each key was given.
     private var firstSettings: [String: BrokerSettings.Setting] = [:]
+    /// They are judged when all sources are read, since any source may have the right key.
+    private var misspellings: [Misspelling] = []
 
     init(suggest: @escaping @Sendable (String, [String]) -> String?) { self.suggest = suggest }
 
@@ -126,14 +138,23 @@ private struct SettingsReader {
                     fail("", origin, "the settings of one listener can only be in the file, or after --set")
                     continue
                 }
-                warnings.append(
-                    ConfigurationProblem(
-                        key: "", origin: origin, message: "names no known key", kind: .unknownKey,
-                        suggestion: suggest(variable, SettingsReader.keysByVariable.keys.sorted())))
+                readUnknown(variable: variable, value: value)
                 continue
             }
             set(key, value, origin, isUnknownKeyAnError: false)
         }
+    }
+
+    private mutating func readUnknown(variable: String, value: String) {
+        let warning = ConfigurationProblem(
+            key: "", origin: .environment(variable: variable), message: "names no known key", kind: .unknownKey,
+            suggestion: suggest(variable, SettingsReader.keysByVariable.keys.sorted()))
+        warnings.append(warning)
+        guard let key = MisspeltKey(variable) ?? MisspeltKey(String(variable.dropFirst("MARTLET_".count))) else {
+            return
+        }
+        let correction = SettingsReader.variable(for: key.meant)
+        misspellings.append(Misspelling(key: key, text: value, warning: warning, correction: correction))
     }
 
     mutating func read(_ arguments: [ConfigurationInput.Argument]) {
@@ -274,22 +295,33 @@ private struct SettingsReader {
 
     private mutating func readUnknown(_ name: String, _ text: String, _ origin: ConfigurationOrigin, _ isError: Bool) {
         // A space ends a key, so the line `export log.dirs=/data` has the key `export`.
-        let exported = name == "export" ? String(text.prefix { $0 != "=" }).trimmed : nil
-        if let exported, BrokerKeys.definition(exported) != nil {
-            fail(exported, origin, "the word export hides this key: remove it")
-        } else if BrokerKeys.definition(name) == nil, let meant = StraySyntax.disguisedKey(name) {
-            // With a warning, the setting would get its default although an editor shows it.
-            fail(
-                meant, origin,
-                "the key has quotes, capitals or an invisible character, such as a byte order mark: type it again")
-        } else if BrokerKeys.openPrefixes.contains(where: { name.hasPrefix($0) }) {
-            warn(name, origin, "is accepted, without effect", .unused)
-        } else {
-            let hint = SettingsReader.hint(name)
-            let problem = ConfigurationProblem(
-                key: name, origin: origin, message: "is no known key\(hint)", kind: .unknownKey,
-                suggestion: hint.isEmpty ? suggest(name, BrokerKeys.all.map(\.name)) : nil)
-            if isError { problems.append(problem) } else { warnings.append(problem) }
+        if name.allSatisfy(\.isLetter), let hidden = try? PropertiesFile(text).entries.first, text.contains("="),
+            BrokerKeys.definition(hidden.key) != nil
+        {
+            return fail(hidden.key, origin, "the word \(name) hides this key: remove it")
+        }
+        let isOpen = BrokerKeys.openPrefixes.contains(where: name.hasPrefix)
+        let hint = SettingsReader.hint(name)
+        let problem = ConfigurationProblem(
+            key: name, origin: origin, message: isOpen ? "is accepted, without effect" : "is no known key\(hint)",
+            kind: isOpen ? .unused : .unknownKey,
+            suggestion: hint.isEmpty && !isOpen ? suggest(name, BrokerKeys.all.map(\.name)) : nil)
+        if isError, !isOpen { return problems.append(problem) }
+        warnings.append(problem)
+        if BrokerKeys.definition(name) == nil, hint.isEmpty, let key = MisspeltKey(name) {
+            misspellings.append(Misspelling(key: key, text: text, warning: problem, correction: key.meant))
+        }
+    }
+
+    /// With only a warning, a setting would get another value than the one that an editor shows.
+    mutating func refuseMisspellings() {
+        for found in misspellings {
+            guard found.key.matters(withValue: found.text, present: settings[found.key.meant]?.value) else { continue }
+            let cause = found.key.hasRightLetters ? ": look for capitals, quotes and invisible characters" : ""
+            problems.append(
+                ConfigurationProblem(
+                    key: found.warning.key, origin: found.warning.origin, message: "is no known key\(cause)",
+                    kind: .unknownKey, suggestion: found.correction))
         }
     }
 
@@ -326,11 +358,11 @@ private struct SettingsReader {
         return variable.lowercased().split(separator: "_").dropFirst().joined(separator: ".")
     }
 
-    private static let keysByVariable: [String: String] = {
-        let pairs = BrokerKeys.all.map { key in
-            let own = key.name.hasPrefix("martlet.") ? String(key.name.dropFirst(8)) : key.name
-            return ("MARTLET_" + own.uppercased().map { $0 == "." ? "_" : String($0) }.joined(), key.name)
-        }
-        return Dictionary(uniqueKeysWithValues: pairs)
-    }()
+    private static func variable(for key: String) -> String {
+        let own = key.hasPrefix("martlet.") ? String(key.dropFirst(8)) : key
+        return "MARTLET_" + own.uppercased().map { $0 == "." ? "_" : String($0) }.joined()
+    }
+
+    private static let keysByVariable = Dictionary(
+        uniqueKeysWithValues: BrokerKeys.all.map { (variable(for: $0.name), $0.name) })
 }

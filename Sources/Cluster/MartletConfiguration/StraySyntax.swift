@@ -7,10 +7,8 @@ enum StraySyntax {
     case comment
     /// `~` or `$HOME`.
     case shellExpansion
-    /// Mostly a backslash of a Windows path, as in `C:\temp`.
-    case controlCharacter
-    /// `C:\data`, whose backslashes a properties file drops.
-    case windowsDrive
+    /// As in `C:\temp`, whose backslashes a properties file drops or turns into control characters.
+    case windowsPath
 
     private static let quotationMarks: Set<Character> = ["\"", "'", "“", "”", "‘", "’"]
 
@@ -18,7 +16,7 @@ enum StraySyntax {
     init?(inValue text: String) {
         let value = text.trimmed
         let words = value.split(whereSeparator: \.isWhitespace)
-        if words.dropFirst().contains(where: { $0.hasPrefix("#") || $0 == "//" }) {
+        if words.dropFirst().contains(where: { $0.hasPrefix("#") || $0.hasPrefix(";") || $0 == "//" }) {
             self = .comment
         } else if [value.first, value.last].contains(where: { $0.map(Self.quotationMarks.contains) ?? false }) {
             self = .quotes
@@ -31,14 +29,10 @@ enum StraySyntax {
     init?(inLocation text: String) {
         if let syntax = StraySyntax(inValue: text) {
             self = syntax
-        } else if text.split(whereSeparator: \.isWhitespace).dropFirst().contains(where: { $0.hasPrefix(";") }) {
-            self = .comment
         } else if text.split(separator: "/").contains(where: { $0 == "~" || $0.hasPrefix("$") }) {
             self = .shellExpansion
-        } else if text.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) {
-            self = .controlCharacter
-        } else if text.first?.isLetter == true, text.dropFirst().first == ":" {
-            self = .windowsDrive
+        } else if text.dropFirst().first == ":" || text.utf8.contains(where: { $0 < UInt8(ascii: " ") }) {
+            self = .windowsPath
         } else {
             return nil
         }
@@ -50,14 +44,7 @@ enum StraySyntax {
         case .quotes: "the quotes are a part of the value: remove them"
         case .comment: "the comment is a part of the value: give it a line of its own"
         case .shellExpansion: "nothing replaces ~ or a $VARIABLE here: write the whole path"
-        case .controlCharacter: "it has a control character, such as \\t: write / between folders"
-        case .windowsDrive: "it begins with a drive of Windows: write a path of this machine"
+        case .windowsPath: "it has a drive of Windows, or a control character such as \\t: write / between folders"
         }
-    }
-
-    /// Returns the known key that a name would be without quotes, capital letters and invisible characters; nil if there is none.
-    static func disguisedKey(_ name: String) -> String? {
-        let visible = String(name.unicodeScalars.filter(\.isASCII)).filter { !quotationMarks.contains($0) }
-        return [visible, visible.lowercased()].first { BrokerKeys.definition($0) != nil }
     }
 }

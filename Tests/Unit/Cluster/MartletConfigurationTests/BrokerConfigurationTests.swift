@@ -91,7 +91,7 @@ import Testing
 
     @Test func anUnknownKeyGetsASuggestionWhereThereIsOne() throws {
         var mistaken = input(
-            file: "log.retention.hour=1\nretention.ms=5\n", environment: ["MARTLET_NODE_IT": "1"])
+            file: "log.retention.hour=168\nretention.ms=5\n", environment: ["MARTLET_NODE_IT": "a"])
         mistaken.suggest = { name, known in known.first { $0.dropLast() == name || $0.dropLast() + "T" == name } }
         #expect(
             try BrokerConfiguration(mistaken).warnings.map(\.description) == [

@@ -27,7 +27,8 @@ import Testing
             `.properties` syntax, so Kafka's own files start), or its default. A topic's own settings are stronger than
             all of these. The settings by which something is deleted are also [stored with the data](RETENTION.md#the-stored-retention).
 
-            An unknown key is a warning in a file or the environment and an error after `--set`. A value that is not
+            An unknown key is a warning in a file or the environment. It is an error after `--set`, and if it is a
+            [misspelt key](../use/INPUT.md#settings) that would have changed a setting. A value that is not
             allowed is an error wherever it stands, and so is a key that Kafka 4.0 removed. A value may have placeholders
             such as `${env:NAME}`: see [security/SECRETS.md](security/SECRETS.md). Keys with the prefix `listener.name.` cannot
             be set in the environment.

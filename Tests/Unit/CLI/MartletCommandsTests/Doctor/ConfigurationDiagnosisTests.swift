@@ -65,7 +65,7 @@ struct ConfigurationDiagnosisTests {
     @Test func anUnknownKeyIsNamedWithItsLineAndTheNearestOne() throws {
         let found = try findings(file: "# comment\nlog.retenton.hours=5\n")
         #expect(found.map(\.code) == ["settings.unknown"])
-        #expect(found.first?.severity == .warning)
+        #expect(found.first?.severity == .error)
         #expect(found.first?.what == "log.retenton.hours (p:2): is no known key. Did you mean log.retention.hours?")
         #expect(found.first?.fix == "change it to log.retention.hours in line 2 of p")
     }
@@ -73,12 +73,12 @@ struct ConfigurationDiagnosisTests {
     @Test func aVariableIsNamedWithTheNearestKey() throws {
         var input = ConfigurationInput()
         input.suggest = nearest
-        input.environment = ["MARTLET_LOG_RETENTON_MS": "5"]
+        input.environment = ["MARTLET_LOG_RETENSHON_MS": "5"]
         var diagnosis = Diagnosis()
         diagnosis.examine(try BrokerConfiguration(input))
         #expect(
             diagnosis.findings.first?.fix
-                == "change it to MARTLET_LOG_RETENTION_MS in the environment (MARTLET_LOG_RETENTON_MS)")
+                == "change it to MARTLET_LOG_RETENTION_MS in the environment (MARTLET_LOG_RETENSHON_MS)")
     }
 
     @Test func kafkasOwnFileHasNotesOnly() throws {
