@@ -70,7 +70,10 @@ extension JSON {
 
 extension String {
     /// The first line that is not empty, which is where a file has its password.
-    package var firstLine: String { String(unicodeScalars.drop { $0 == "\n" }.prefix { $0 != "\n" }) }
+    package var firstNonemptyLine: String { String(withoutOuterLineBreaks.unicodeScalars.prefix { $0 != "\n" }) }
+
+    /// The text without the empty lines around it, and without its last line break.
+    package var withoutOuterLineBreaks: String { String(withoutFinalLineBreaks.unicodeScalars.drop { $0 == "\n" }) }
 
     /// The text without the line breaks at its end, which editors and `echo` add to a file with one value.
     package var withoutFinalLineBreaks: String {

@@ -64,7 +64,7 @@ def test_blank_lines_among_json_are_no_records_of_a_transaction(cli):
 def test_a_password_from_windows_is_its_text_or_is_refused(cli):
     assert NOT_TEXT in feed(cli, "user create ann", "grün\r\n".encode("cp1252"), status=2)
     assert "ends with a space" in feed(cli, "user create bob", b"tea \r\n")
-    feed(cli, "user create ann", f"{MARK}grün\r\n".encode())
+    feed(cli, "user create ann", f"{MARK}\r\ngrün\r\n".encode())
     declared = "users: [{name: ann, passwordEnv: PASSWORD}]\n"
     cli.run("apply - --check", input=declared, env=os.environ | {"PASSWORD": "grün"})
 
@@ -73,6 +73,15 @@ def test_blank_lines_around_a_declared_password_are_no_part_of_it(cli, tmp_path)
     feed(cli, "user create ann", b"tea\n")
     (tmp_path / "password").write_bytes(b"\r\ntea\r\n\r\n")
     cli.run("apply - --check", input=f"users: [{{name: ann, passwordFile: {tmp_path}/password}}]\n")
+
+
+def test_a_file_of_declarations_needs_no_last_line_break(cli, tmp_path):
+    file = tmp_path / "cleanup.yaml"
+    file.write_text("topics:\n- state: absent\n  name: t")
+    with file.open() as redirected:
+        assert "delete" in cli.run("apply - --allow deletion --dry-run", stdin=redirected).stdout
+    cli.run(f"apply {file} --allow deletion")
+    assert cli.run("topic list").stdout == ""
 
 
 @pytest.mark.parametrize(

@@ -4,14 +4,14 @@ import MartletCommandSession
 import MartletPlainText
 import MartletTextFormats
 
-/// Asks for a password on a terminal, or else reads the first line of standard input.
+/// Asks for a password on a terminal, or else reads the first line of standard input that is not empty.
 func readPassword(of user: String) throws -> String {
     let isAsked = Terminal.current().isInputInteractive
-    let bytes = isAsked ? ask("Password for \(user.printable): ") : readFirstLine()
+    let bytes = isAsked ? ask("Password for \(user.printable): ") : readUpToFirstNonemptyLine()
     guard !TypedLine.mayBeCut(byteCount: bytes.count) else {
         throw ValidationError("the password \(TypedLine.refusal)")
     }
-    guard let password = try? SavedText.string(bytes).firstLine else {
+    guard let password = try? SavedText.string(bytes).firstNonemptyLine else {
         throw ValidationError("the password on standard input is \(InvalidText.cause)")
     }
     guard !password.isEmpty else { throw ValidationError("the password is empty") }
@@ -28,8 +28,16 @@ private func ask(_ prompt: String) -> [UInt8] {
 }
 
 /// It does not wait for the end of the input, which the writer of a pipe may keep open.
-private func readFirstLine() -> [UInt8] {
+private func readUpToFirstNonemptyLine() -> [UInt8] {
     var line: [UInt8] = []
-    while let byte = UInt8(exactly: getchar()), byte != UInt8(ascii: "\n") { line.append(byte) }
+    while let byte = UInt8(exactly: getchar()) {
+        if byte != UInt8(ascii: "\n") {
+            line.append(byte)
+        } else if (try? SavedText.string(line).firstNonemptyLine) == "" {
+            line = []
+        } else {
+            break
+        }
+    }
     return line
 }

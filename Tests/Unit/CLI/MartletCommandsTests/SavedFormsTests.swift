@@ -77,7 +77,7 @@ private enum Reader: CaseIterable {
             return try rack(settings.flatMap { ["--set", $0] }).map { String($0.dropLast()) }
         case .password: return try readPassword(path)
         case .declarations:
-            return try ApplyInput(path: path, mayRemove: false).declarations.topics.first?.settings["note"]
+            return try ApplyInput(path: path, mayRemove: true).declarations.topics.first?.settings["note"]
         case .declaredPassword:
             try writeText("users: [{name: ann, passwordFile: \(file.lastPathComponent)}]\n", to: path + ".yaml")
             return try ApplyInput(path: path + ".yaml", mayRemove: false).passwords.values.first

@@ -30,9 +30,9 @@ struct ApplyInput {
             declarations = try Declarations(parsing: bytes)
             declarations.owner = declarations.owner ?? FileIdentity(ofFileAt: path).path
             // A rule that is cut off may grant access to another topic.
-            if mayRemove || !declarations.acls.isEmpty, !Declarations.endsProperly(bytes) {
+            if mayRemove || !declarations.acls.isEmpty, !Declarations.endsProperly(bytes), isFromPipe {
                 let lastLine = bytes.count { $0 == UInt8(ascii: "\n") } + 1
-                throw YAMLError(line: lastLine, "the last line has no line break, so the file may have been cut off")
+                throw YAMLError(line: lastLine, "the last line has no line break, so the pipe may have been cut off")
             }
             for user in declarations.users { passwords[user.name] = try password(of: user) }
             for schema in declarations.schemas { schemas[schema.subject] = try requestBody(of: schema) }
@@ -48,6 +48,13 @@ struct ApplyInput {
         let identity = FileIdentity(ofFileAt: path)
         let known = Set((cluster.owners ?? [:]).values.joined())
         declarations.formerOwners = known.filter { $0 != declarations.owner && identity.mayHaveBeen(at: $0) }
+    }
+
+    /// Editors save files without a last line break. In a pipe, that is the only sign of a writer that has failed.
+    private var isFromPipe: Bool {
+        var status = stat()
+        let result = path == "-" ? fstat(STDIN_FILENO, &status) : stat(path, &status)
+        return result != 0 || status.st_mode & S_IFMT != S_IFREG
     }
 
     /// As in `shop.yaml, line 7: the reason`.
@@ -73,10 +80,9 @@ struct ApplyInput {
                 throw failure("cannot be read from its file: \(error.reason)")
             }
         }
-        guard let text = try? SavedText.string(bytes).withoutFinalLineBreaks else {
+        guard let password = try? SavedText.string(bytes).withoutOuterLineBreaks else {
             throw failure("is \(InvalidText.cause)")
         }
-        let password = String(text.unicodeScalars.drop { $0 == "\n" })
         guard !password.isEmpty else { throw failure("is empty") }
         return password
     }
