@@ -1,4 +1,5 @@
 import CMartletOpenSSL
+import MartletTextFormats
 
 /// The contents of PEM (RFC 7468), PKCS #12 (RFC 7292), JKS or DER. The bytes decide which it is.
 struct KeyStore {
@@ -37,7 +38,7 @@ struct KeyStore {
         } else if let list = OpenSSL.reading(bytes, { d2i_X509_CRL_bio($0, nil) }) {
             try add(revocationList: list)
         } else {
-            try readPEM(String(decoding: bytes, as: UTF8.self))
+            try readPEM(bytes)
         }
     }
 
@@ -66,26 +67,38 @@ struct KeyStore {
 
     // MARK: PEM
 
-    private mutating func readPEM(_ text: String) throws(TLSError) {
+    private mutating func readPEM(_ bytes: [UInt8]) throws(TLSError) {
+        // Text between the blocks is not used, so it may have any encoding.
+        let text = String(decoding: bytes, as: UTF8.self)
         let parts = text.split(separator: "-----")
         let blocks = zip(parts, parts.dropFirst()).filter { $0.0.hasPrefix("BEGIN ") }
-        guard !blocks.isEmpty else { throw TLSError("is neither PEM, PKCS #12 nor JKS (PEM must be saved as UTF-8)") }
+        guard !blocks.isEmpty else {
+            do { _ = try SavedText.utf8(bytes) } catch { throw TLSError("is neither PEM, PKCS #12 nor JKS: \(error)") }
+            throw TLSError("is neither PEM, PKCS #12 nor JKS: no line has -----BEGIN")
+        }
         for (begin, body) in blocks {
-            let label = begin.dropFirst("BEGIN ".count)
-            // A value of a .properties file has lost its line breaks. Only old encrypted keys have headers.
-            let lines = body.contains(":") ? String(body) : "\n\(body.filter { !$0.isWhitespace })\n"
-            let block = Array("-----BEGIN \(label)-----\(lines)-----END \(label)-----\n".utf8)
-            if label == "CERTIFICATE" {
-                try add(certificate: OpenSSL.reading(block) { PEM_read_bio_X509($0, nil, { _, _, _, _ in -1 }, nil) })
-            } else if label == "X509 CRL" {
-                try add(
-                    revocationList: OpenSSL.reading(block) { PEM_read_bio_X509_CRL($0, nil, { _, _, _, _ in -1 }, nil) }
-                )
-            } else if label.hasSuffix("PRIVATE KEY"), let keyPassword {
-                // Without a password or a callback, OpenSSL would ask at the terminal.
-                var secret = Array(keyPassword.utf8CString)
-                try add(key: OpenSSL.reading(block) { PEM_read_bio_PrivateKey($0, nil, nil, &secret) })
+            do {
+                try readBlock(label: begin.dropFirst("BEGIN ".count), body: body)
+            } catch {
+                let line = text[..<begin.startIndex].count(where: \.isNewline) + 1
+                throw TLSError("\(error), from line \(line) on")
             }
+        }
+    }
+
+    private mutating func readBlock(label: Substring, body: Substring) throws(TLSError) {
+        // A value of a .properties file has lost its line breaks. Only old encrypted keys have headers.
+        let lines = body.contains(":") ? String(body) : "\n\(body.filter { !$0.isWhitespace })\n"
+        let block = Array("-----BEGIN \(label)-----\(lines)-----END \(label)-----\n".utf8)
+        if label == "CERTIFICATE" {
+            try add(certificate: OpenSSL.reading(block) { PEM_read_bio_X509($0, nil, { _, _, _, _ in -1 }, nil) })
+        } else if label == "X509 CRL" {
+            try add(
+                revocationList: OpenSSL.reading(block) { PEM_read_bio_X509_CRL($0, nil, { _, _, _, _ in -1 }, nil) })
+        } else if label.hasSuffix("PRIVATE KEY"), let keyPassword {
+            // Without a password or a callback, OpenSSL would ask at the terminal.
+            var secret = Array(keyPassword.utf8CString)
+            try add(key: OpenSSL.reading(block) { PEM_read_bio_PrivateKey($0, nil, nil, &secret) })
         }
     }
 

@@ -102,6 +102,15 @@ def test_a_data_directory_in_another_syntax_is_refused(tmp_path, line, cause):
     assert list(tmp_path.iterdir()) == [settings]
 
 
+def test_a_refused_certificate_is_named_by_its_line(tmp_path):
+    authority = tmp_path / "ca.pem"
+    authority.write_bytes(b"Our authority\r\n\r\n-----BEGIN CERTIFICATE-----\r\nMIIB\r\n-----END CERTIFICATE-----\r\n")
+    settings = tmp_path / "client.properties"
+    settings.write_text(f"security.protocol=SSL\nssl.ca.location={authority}\n")
+    refusal = martlet("topic", "list", "--command-config", settings, "-b", "127.0.0.1:1", status=2).stderr
+    assert f"{authority} has a malformed certificate" in refusal and "from line 3 on" in refusal
+
+
 def test_an_argument_or_a_variable_that_is_no_text_is_refused():
     assert f"argument 3 is {NOT_TEXT}" in martlet("get", "t", b"zo\xeb", status=2).stderr
     environment = os.environb | {b"MARTLET_BROKER_RACK": b"K\xf6ln"}
