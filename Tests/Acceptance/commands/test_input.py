@@ -212,3 +212,9 @@ def test_a_group_that_starts_at_a_deleted_offset_fails(cli):
     cli.run("produce t", input="tea\njam\n")
     cli.run("topic trim t --before-offset 1 --yes")
     assert "--from beginning" in cli.run("consume t --group g --from 0 --until-end", status=1).stderr
+
+
+def test_a_time_in_place_of_an_offset_is_refused(cli):
+    for line in "consume t -e", "consume t", "consume t --group g":
+        for number in 1795639556, 1795639556000:
+            assert "--from 2026-11-25T20:45:56" in cli.run(f"{line} --from {number}", status=2).stderr

@@ -34,15 +34,13 @@ package struct ReadingBounds {
                 if case .offset(let offset) = start, let last = ends.max(by: { $0.value < $1.value }),
                     offset > last.value
                 {
-                    // From here on, the number may be meant as seconds or milliseconds since 1970.
-                    let hint = offset >= 1_000_000_000 ? "; a time is written like 2026-11-25T20:45:56Z" : ""
                     session.terminal.writeError(
-                        "offset \(offset) is beyond the end of \(last.key.topic), which is \(last.value)\(hint)\n")
+                        "offset \(offset) is beyond the end of \(last.key.topic), which is \(last.value)\n")
                 }
                 completion(ReadingBounds(starts: starts, ends: ends))
             }
         }
-        offsets(at: start.position(now: now)) { starts in
+        func adjust(_ starts: [TopicPartition: Int64]) {
             guard case .last(let count) = start else { return addEnds(to: starts) }
             var lastRecords = starts
             for (partition, end) in starts {
@@ -51,5 +49,6 @@ package struct ReadingBounds {
             }
             offsets(at: .earliest) { [lastRecords] in addEnds(to: lastRecords.merging($0, uniquingKeysWith: max)) }
         }
+        session.refuseTimeAsOffset(start, in: partitions) { offsets(at: start.position(now: now), adjust) }
     }
 }

@@ -169,8 +169,10 @@ struct ConsumeCommand: ParsableCommand {
                 membership.start = (from ?? .end).position(now: now)
                 membership.fetching = configuration
                 membership.fetching.offsetReset = membership.start
-                let run = GroupConsumeRun(session: session, configuration: membership, limit: count, output: output)
-                if untilEnd { run.start(untilEndOf: partitions) } else { run.start() }
+                session.refuseTimeAsOffset(from, in: partitions) { [membership] in
+                    let run = GroupConsumeRun(session: session, configuration: membership, limit: count, output: output)
+                    if untilEnd { run.start(untilEndOf: partitions) } else { run.start() }
+                }
             }
         }
         if let failure = decoder?.failure ?? filter?.decoder.schemas?.failure { throw failure }
