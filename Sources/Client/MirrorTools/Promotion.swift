@@ -19,6 +19,8 @@ package final class Promotion {
     private let session: MirrorSession
     private let completion: (MirrorStatus, _ warnings: [String]) -> Void
     private var schemaProblemSince: MonotonicTime?
+    /// Whether a round that began after this command has met the problem too. An older one may have been corrected.
+    private var isSchemaProblemConfirmed = false
 
     /// - Parameters:
     ///   - topics: empty for all.
@@ -52,14 +54,20 @@ package final class Promotion {
             let advice = "'\(session.hint("martlet mirror promote \(name) TOPIC --now"))' gives up waiting for a topic"
             session.report(.waiting(status.isTroubled ? reasons + [advice] : reasons))
             session.report(.progress("\(counted(status.lag, "offset")) behind"))
-            let hasLastingSchemaProblem = trackSchemaProblem(of: status) >= Self.schemaPatience
-            guard reasons.isEmpty || hasLastingSchemaProblem else { return false }
+            let hasLasted = trackSchemaProblem(of: status) >= Self.schemaPatience
+            if hasLasted, isSchemaProblemConfirmed, let trouble = status.schemaTrouble {
+                refuse(missingSchemas: trouble)
+                return true
+            }
+            let needsConfirmation = schemaProblemSince != nil && !isSchemaProblemConfirmed
+            guard reasons.isEmpty || needsConfirmation else { return false }
             session.synchronize(mirror: name) { [self] all in
                 // The last round may have found records, partitions or topics that are new.
                 let again = chosen(all)
-                if let trouble = again.schemaTrouble, again.problem == nil || hasLastingSchemaProblem {
+                if let trouble = again.schemaTrouble, again.problem == nil {
                     return refuse(missingSchemas: trouble)
                 }
+                isSchemaProblemConfirmed = again.schemaTrouble != nil
                 let isSame = again.rows.map(\.partition.verifiedOffset) == status.rows.map(\.partition.verifiedOffset)
                 if isSame, again.problem == nil, again.obstacles(quietMs: quietMs).isEmpty {
                     promoteUnlessGroupsLag(after: again)

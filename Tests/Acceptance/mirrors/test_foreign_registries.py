@@ -6,7 +6,7 @@ import urllib.parse
 import pytest
 
 from testkit import clients, mirrors, registries
-from testkit.cli import call, run
+from testkit.cli import call, martlet, run
 from testkit.object_stores import ScriptedServer
 from testkit.registries import Refused, Registry, avro
 from testkit.reserved_ports import reserve_port
@@ -104,14 +104,15 @@ def test_a_rate_limit_is_waited_out(source, target):
 
 
 @pytest.mark.nightly
-def test_a_refusal_fails_the_promotion(source, target):
+@pytest.mark.parametrize("refusal", [(403, "{}"), TOO_MANY], ids=["forbidden", "rate limit"])
+def test_a_refusal_fails_the_promotion(source, target, refusal):
     refused = set()
-    with front(source, lambda path, query: (403, "{}") if path in refused else None) as server:
+    with front(source, lambda path, query: refusal if path in refused else None) as server:
         mirrors.create(source.broker, target.broker, "t", "--from-registry", server.url)
         refused.add("/contexts")
         source.register(":.late:h", avro("h"))
-        done = run(target.broker, "mirror", "promote", "m", "--quiet", "0", status=1)
-        assert "nothing was promoted" in done.stderr and "status 403" in done.stderr
+        done = martlet("mirror", "promote", "m", "--quiet", "0", broker=target.broker, status=1, timeout=300)
+        assert "nothing was promoted" in done.stderr and f"status {refusal[0]}" in done.stderr
         refused.clear()
         mirrors.promote(target.broker)
     assert target.get(ALL) == source.get(ALL)
