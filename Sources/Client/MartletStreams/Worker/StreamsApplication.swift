@@ -35,6 +35,9 @@ public struct StreamsApplication: Sendable {
         /// An output whose event time is further in the future fails its record. The default of 1 hour is that of a topic's
         /// `message.timestamp.after.max.ms`. Raise the limits of the output topics before you raise this one.
         public var maximumTimeAhead = Duration.seconds(3_600)
+        /// After an error that may pass, the instance starts again. If that has gone on for this long without a commit,
+        /// ``StreamsApplication/run()`` throws the last error. By default 1 hour.
+        public var restartTimeout = Duration.seconds(3_600)
         /// Of the internal topics. Nil is the broker's default: `replication.factor`.
         public var replicationFactor: Int?
 
@@ -64,7 +67,8 @@ public struct StreamsApplication: Sendable {
     /// It waits for brokers that are away, and joins its group again after it was fenced. After a cancellation, what was
     /// not committed is processed again at the next start.
     ///
-    /// - Throws: a ``StreamsError``; a `KafkaError` that does not pass, such as `authorization`; `CancellationError`.
+    /// - Throws: a ``StreamsError``; a `KafkaError` that does not pass, such as `authorization`, or that has
+    ///   outlasted ``Configuration/restartTimeout``; `CancellationError`.
     public func run() async throws { try await worker.run() }
 
     /// Makes ``run()`` commit, save the state, leave the group and return. Any thread may call it.

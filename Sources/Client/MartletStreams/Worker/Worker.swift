@@ -13,6 +13,7 @@ actor Worker: StateSource {
     private let commitLimit: CommitLimit
     private let isFinished = Shared(false)
     private var isRunning = false
+    private var restarts: RestartLimit
     private var database: StateDatabase?
     private var session: WorkerSession?
 
@@ -21,6 +22,7 @@ actor Worker: StateSource {
         self.configuration = configuration
         commitLimit = CommitLimit(
             maximumBytes: configuration.cacheBytes / 4, transactionTimeout: configuration.transactionTimeout)
+        restarts = RestartLimit(timeout: configuration.restartTimeout)
         plan = try topology.makePlan(applicationID: configuration.id)
         guard plan.stores.isEmpty || configuration.guarantee == .exactlyOnce else {
             throw StreamsError(.invalidTopology, "a topology with a store needs the guarantee exactlyOnce")
@@ -35,17 +37,25 @@ actor Worker: StateSource {
         guard !isRunning else { throw KafkaError(.invalidState, "the application runs already") }
         isRunning = true
         defer { isRunning = false }
+        restarts = RestartLimit(timeout: configuration.restartTimeout)
         while !isFinished.withLock({ $0 }) {
+            restarts.sessionBegan(at: .now)
+            let failure: any Error
             do {
                 return try await runSession()
             } catch let error as StreamsError where error.code == .damagedState {
                 client.reporter.log(.warning, "the local state is deleted, and will be restored", ["error": "\(error)"])
                 try StateDatabase.remove(from: configuration.stateDirectory)
+                failure = error
             } catch let error as StreamsError where error.code == .changelogTruncated {
                 client.reporter.log(.error, "a stream application has lost state", ["error": "\(error)"])
+                failure = error
             } catch let error as KafkaError where Self.isPassing(error) {
                 client.reporter.log(.warning, "a stream application starts again", ["error": "\(error)"])
+                failure = error
             }
+            let mayRestart = restarts.allowsRestart(at: .now)
+            guard mayRestart else { throw failure }
             try await Task.sleep(for: Self.pauseBetweenSessions)
         }
     }
@@ -79,6 +89,7 @@ actor Worker: StateSource {
             commitLimit: commitLimit, configuration: configuration)
         self.session = session
         defer { self.session = nil }
+        defer { if session.hasCommitted { restarts.sessionCommitted() } }
         try await session.run(on: self) { isFinished.withLock { $0 } }
     }
 

@@ -33,6 +33,7 @@ final class WorkerSession {
     private let commitLimit: CommitLimit
     private let configuration: StreamsApplication.Configuration
     private let subtopologyOfTopic: [String: Int]
+    private(set) var hasCommitted = false
     private var tasks: [TaskID: AssignedTask] = [:]
     /// By the index of the subtopology, for those that read a repartition topic.
     private var watermarks: [Int: Watermarks] = [:]
@@ -318,6 +319,7 @@ final class WorkerSession {
             let began = ContinuousClock.now
             defer { commitLimit.adjust(afterCommitOf: size, duration: .now - began) }
             lastRecords = try await committer.commit(changes.map(\.assigned.task), inputs: inputs, of: consumer)
+            hasCommitted = true
         } catch let error as KafkaError where error.isRetriable {
             client.reporter.log(.warning, "a commit has failed, so its records are read again", ["error": "\(error)"])
             for change in changes {
