@@ -21,8 +21,6 @@ public final class EtcdGateway: EtcdClient {
     /// A member's metrics have 150 kB, and its quota changes only with a restart.
     private static let quotaLifetime = Interval.seconds(60)
     private static let sizeLifetime = Interval.seconds(9)
-    /// A login may take at most so many times as long as another request.
-    private static let longestLoginFactor: Int64 = 8
 
     private let client: HTTPClient
     private let settings: Settings
@@ -34,8 +32,7 @@ public final class EtcdGateway: EtcdClient {
     private var token: String?
     /// Requests that wait for a token. If there are any, one has been requested.
     private var waitingForToken: [(GatewayError?) -> Void] = []
-    /// How long the last successful login has taken, or the longest failed one since.
-    private var loginDuration = Interval.zero
+    private var loginTimeout = LoginTimeout()
     /// The members' metrics, by client URL.
     private var metrics: [String: (values: MemberMetrics, readAt: MonotonicTime)] = [:]
     /// The last alarms that were read without a status.
@@ -281,26 +278,23 @@ public final class EtcdGateway: EtcdClient {
         if token == failed { token = nil }
     }
 
-    /// etcd hashes a password for each login, even after its client has given up. With a fixed time-out, an etcd that gets
-    /// little of a processor would be kept busy by logins of which none succeeds.
-    private var loginTimeout: Interval {
-        min(max(loginDuration * 2, settings.timeout), settings.timeout * EtcdGateway.longestLoginFactor)
-    }
-
     /// Runs `completion` when there is a token, or when none is needed.
     private func withToken(_ completion: @escaping (GatewayError?) -> Void) {
         guard let user = settings.user, token == nil else { return completion(nil) }
         waitingForToken.append(completion)
         guard waitingForToken.count == 1 else { return }
         let began = MonotonicTime.current()
-        attempt(.authentication(user), timeout: loginTimeout, { $0["token"]?.stringValue }) { [self] result in
+        let timeout = loginTimeout.next(requestTimeout: settings.timeout)
+        attempt(.authentication(user), timeout: timeout, { $0["token"]?.stringValue }) { [self] result in
             let duration = MonotonicTime.current() - began
-            // A quick failure may be that of another endpoint than the slow one.
-            if case .success = result { loginDuration = duration } else { loginDuration = max(loginDuration, duration) }
             var problem: GatewayError?
             switch result {
-            case .success(let found): token = found
-            case .failure(let error): problem = error
+            case .success(let found):
+                token = found
+                loginTimeout.loginSucceeded(after: duration)
+            case .failure(let error):
+                problem = error
+                loginTimeout.loginFailed(after: duration)
             }
             let waiting = waitingForToken
             waitingForToken = []

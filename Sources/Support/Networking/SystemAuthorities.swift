@@ -10,9 +10,11 @@ public enum SystemAuthorities {
         "/etc/ssl/cert.pem",  // Alpine
     ]
 
+    private static let distributionsBundle = bundles.first { access($0, R_OK) == 0 }
+
     /// The file in PEM with all of them: that of `SSL_CERT_FILE`, or else the distribution's. nil if there is none.
     public static var bundle: String? {
         if let chosen = getenv("SSL_CERT_FILE"), chosen.pointee != 0 { return String(cString: chosen) }
-        return bundles.first { access($0, R_OK) == 0 }
+        return distributionsBundle
     }
 }

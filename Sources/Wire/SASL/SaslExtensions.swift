@@ -1,3 +1,5 @@
+import MartletTextFormats
+
 /// Names and values that a client sends with its OAuth token (KIP-342), such as Confluent Cloud's `logicalCluster`.
 public struct SaslExtensions: Equatable, Sendable {
     public static let none = SaslExtensions()
@@ -44,8 +46,8 @@ public struct SaslExtensions: Equatable, Sendable {
     var text: String { values.sorted(by: <).map { "\($0)=\($1)\u{1}" }.joined() }
 
     /// Splits at each comma that follows no backslash, and drops the spaces around each item.
-    private static func items(of list: String) -> [Substring] {
-        var items: [Substring] = [""]
+    private static func items(of list: String) -> [String] {
+        var items = [""]
         var isEscaped = false
         for character in list {
             if !isEscaped, character == "," {
@@ -55,12 +57,6 @@ public struct SaslExtensions: Equatable, Sendable {
             }
             isEscaped = !isEscaped && character == "\\"
         }
-        return items.map(trimmed).filter { !$0.isEmpty }
-    }
-
-    private static func trimmed(_ item: Substring) -> Substring {
-        var rest = item.drop(while: \.isWhitespace)
-        while rest.last?.isWhitespace == true { rest.removeLast() }
-        return rest
+        return items.map(\.trimmed).filter { !$0.isEmpty }
     }
 }

@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletPlainText
 
 /// Offsets of groups as `kafka-consumer-groups` exports them: lines of `topic,partition,offset`, or of
 /// `group,topic,partition,offset` where it exported several groups. Fields may stand in double quotes.
@@ -78,18 +79,12 @@ package enum OffsetFile {
                 rest.removeFirst()
             case "\"": isQuoted.toggle()
             case "," where !isQuoted:
-                fields.append(trimmed(field))
+                fields.append(field.trimmingSpace)
                 field = ""
             default: field.append(character)
             }
         }
-        fields.append(trimmed(field))
+        fields.append(field.trimmingSpace)
         return isQuoted ? nil : fields
-    }
-
-    private static func trimmed(_ text: String) -> String {
-        let start = text.drop { $0.isWhitespace }
-        guard let end = start.lastIndex(where: { !$0.isWhitespace }) else { return "" }
-        return String(start[...end])
     }
 }
