@@ -103,7 +103,7 @@ extension Log {
         if header.hasProducerId, marker != nil || !header.attributes.isControl {
             staged[group].replacedProducers += producers.evictIfFull(for: header.producerId, now: now)
             staged[group].replacedProducers.append((header.producerId, producers.entries[header.producerId]))
-            let completed = producers.apply(header, marker: marker, arrival: (now, origin))
+            let completed = producers.apply(header, marker: marker, from: source(of: header, origin), arrivalTime: now)
             if let completed, completed.isAborted {
                 segments.active.abortedTransactions.append(AbortedTransaction(completed))
             }
@@ -111,6 +111,16 @@ extension Log {
             staged[group].replacedProducers += producers.forgetAll()
         }
         staged[group].append(UnsafeRawBufferPointer(batch.bytes))
+    }
+
+    @inline(__always)
+    private func source(of header: RecordBatchHeader, _ origin: AppendOrigin) -> ProducerEntry.Source {
+        switch origin {
+        case .client: .client
+        case .coordinator: .recentCopy
+        case .replication: header.baseOffset < backlogEndOffset ? .backlog : .recentCopy
+        case .mirror: .backlog
+        }
     }
 
     /// When the newest records were written to this replica; nil if its disk has none.

@@ -70,6 +70,8 @@ public final class Log {
     public var retainedOffset: Int64?
     /// The topic's queue is known to have finished all records below this offset. Only a leader learns it.
     public var finishedOffset: Int64 = 0
+    /// For a follower: the leader has taken the batches from this offset on just now. Earlier ones may have any age.
+    public var backlogEndOffset = Int64.max
     /// What the bucket has of a tiered log; nil for any other log.
     public internal(set) var tier: RemoteTier?
     /// The records before this offset were deleted on purpose, and not merely removed from the disk. It is at most

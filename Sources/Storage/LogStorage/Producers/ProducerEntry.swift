@@ -2,12 +2,22 @@ import MartletClocks
 
 /// What the log remembers of one producer: enough to recognise batches that are sent again, and gaps.
 struct ProducerEntry: Sendable {
+    /// Where a batch has come from.
+    enum Source: Sendable {
+        case client
+        /// A coordinator, a leader that has just taken the batch, or the end of the log's files. A leader's budget has admitted
+        /// these producers, so their number is bounded.
+        case recentCopy
+        /// A history of any length, such as the one that a new replica fetches.
+        case backlog
+    }
+
     /// -1 when only a marker of an unknown producer was seen.
     var epoch: Int16 = -1
     /// Whether its newest batch is a marker.
     var endsWithMarker = false
-    /// Whether its newest batch came straight from the client, and not from a file or another broker.
-    var isFromClient = false
+    /// That of its newest batch.
+    var source = Source.recentCopy
     var coordinatorEpoch: Int32 = -1
     /// That of its newest batch. The client chooses it, unless the batch is a marker.
     var lastTimestamp: Int64 = -1
@@ -24,7 +34,7 @@ struct ProducerEntry: Sendable {
     var lastHeard: WallTime { isFinished && lastTimestamp >= 0 ? WallTime(timestamp: lastTimestamp) : arrivalTime }
 
     /// Whether `lastHeard` is the true time, and not that of a start or of a replica's catching up.
-    var isLastHeardExact: Bool { isFinished || isFromClient }
+    var isLastHeardExact: Bool { isFinished || source == .client }
 }
 
 /// One batch of a producer.

@@ -72,13 +72,13 @@ struct ProducerState: Sendable {
     }
 
     /// Notes a batch whose offsets are assigned. Returns the transaction that ended, if the batch is a marker.
+    /// `evictIfFull` comes first.
     ///
-    /// - Parameter arrival: nil for a batch that was read from a file.
+    /// - Parameter arrivalTime: in the distant future for a batch that was read from a file.
     mutating func apply(
-        _ header: RecordBatchHeader, marker: EndTransactionMarker?,
-        arrival: (time: WallTime, origin: AppendOrigin)? = nil
+        _ header: RecordBatchHeader, marker: EndTransactionMarker?, from source: ProducerEntry.Source,
+        arrivalTime: WallTime = .distantFuture
     ) -> CompletedTransaction? {
-        _ = evictIfFull(for: header.producerId, now: arrival?.time)
         if !revertedEntries.isEmpty { revertedEntries[header.producerId] = nil }
         var entry = entries[header.producerId] ?? ProducerEntry()
         defer { entries[header.producerId] = entry }
@@ -87,8 +87,8 @@ struct ProducerState: Sendable {
             entry.batches = RecentBatches()
         }
         entry.lastTimestamp = header.maxTimestamp
-        entry.arrivalTime = arrival?.time ?? .distantFuture
-        entry.isFromClient = arrival?.origin == .client
+        entry.arrivalTime = arrivalTime
+        entry.source = source
         entry.endsWithMarker = marker != nil
         guard let marker else {
             entry.batches.append(
@@ -121,18 +121,28 @@ struct ProducerState: Sendable {
 
     /// If the partition is full, forgets up to an eighth of its capacity: the producers that have been silent longest.
     ///
-    /// - Parameter now: if given, those that are known to be recent stay. Only the broker's budget limits their number.
+    /// A producer that may have been heard within `Log.producerProtection` stays, on followers too. But in a backlog all seem
+    /// to have been heard just now, and they may be millions. Of those without a recent timestamp, the last ones in the log stay.
+    ///
+    /// - Parameter now: nil if every producer counts as silent.
     /// - Returns: the forgotten producers.
     mutating func evictIfFull(for producer: Int64, now: WallTime?) -> [(id: Int64, entry: ProducerEntry?)] {
         guard entries.count >= evictionCount, entries[producer] == nil else { return [] }
         let recentSince = now.map { $0 - Log.producerProtection } ?? .distantFuture
-        var candidates: [(silentSince: Int64, id: Int64)] = []
+        var silent: [(silentSince: Int64, id: Int64)] = []
+        var oldInBacklog: [(lastOffset: Int64, id: Int64)] = []
         entries.forEachEntry { id, entry in
-            let isRecent = entry.isLastHeardExact && entry.lastHeard > recentSince
-            if entry.transactionStart == nil, !isRecent { candidates.append((entry.silentSince, id)) }
+            guard entry.transactionStart == nil else { return }
+            if entry.lastHeard <= recentSince {
+                silent.append((entry.silentSince, id))
+            } else if entry.source == .backlog, WallTime(timestamp: entry.lastTimestamp) <= recentSince {
+                oldInBacklog.append((entry.batches.last?.lastOffset ?? -1, id))
+            }
         }
         let step = ProducerState.capacity / 8
-        let forgotten = candidates.sorted(by: <).prefix(step).map { (id: $0.id, entry: entries[$0.id]) }
+        let surplus = oldInBacklog.sorted(by: <).dropLast(ProducerState.capacity - step)
+        let candidates = silent.sorted(by: <).map(\.id) + surplus.map(\.id)
+        let forgotten = candidates.prefix(step).map { (id: $0, entry: entries[$0]) }
         for (id, _) in forgotten { entries[id] = nil }
         evictionCount = max(entries.count + step, ProducerState.capacity)
         return forgotten

@@ -297,7 +297,11 @@ extension LogRecoverer {
             }
             if marker == nil { return }
         }
-        if let completed = producers.apply(header, marker: marker), completed.isAborted {
+        // A segment before the recovery point is replayed only if the snapshot at its end is lost.
+        let isBacklog = index + 1 < segments.count && segments[index + 1].baseOffset < recoveryPoint
+        _ = producers.evictIfFull(for: header.producerId, now: now)
+        let completed = producers.apply(header, marker: marker, from: isBacklog ? .backlog : .recentCopy)
+        if let completed, completed.isAborted {
             segments[index].abortedTransactions.append(AbortedTransaction(completed))
         }
     }

@@ -20,7 +20,8 @@ public struct LogSummary: Sendable {
             if header.isMirrorEnd { _ = producers.forgetAll() }
             return nil
         }
-        guard let completed = producers.apply(header, marker: marker) else { return nil }
+        _ = producers.evictIfFull(for: header.producerId, now: nil)
+        guard let completed = producers.apply(header, marker: marker, from: .backlog) else { return nil }
         // Only committed batches are summarized.
         producers.highWatermarkAdvanced(to: header.nextOffset)
         return completed.isAborted ? AbortedTransaction(completed) : nil

@@ -144,6 +144,8 @@ public struct PartitionFollower {
     public func leaderAdvanced(highWatermark: Int64, logStartOffset: Int64) {
         // Responses still arrive while the log is closed for the end of a move.
         guard !replica.isClosed else { return }
+        // A mirror and a recovery from the bucket copy a history, however soon their followers get it.
+        log.backlogEndOffset = hosted.isReadOnly || hosted.status.isRecovering ? .max : highWatermark
         hosted.status.reassignment.leaderReported(highWatermark: highWatermark)
         hosted.missedDeletions.leaderReported(highWatermark: highWatermark)
         replica.leaderReported(
