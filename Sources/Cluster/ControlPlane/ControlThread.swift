@@ -19,6 +19,8 @@ package final class ControlThread {
     private let home: MetadataOpening.Home
     /// A time at which this run held the locks of the log directories.
     private let lockedAt: WallTime
+    /// For a broker that starts alone: when an earlier run has last stored its metadata.
+    private var storedAt: WallTime?
     /// nil for a broker that is alone.
     private var cluster: ClusterMember?
     /// Moves the metadata to etcd, and back.
@@ -66,7 +68,9 @@ package final class ControlThread {
         home = metadata.home
         metrics = MetricsGatherer(loop: loop, context: context)
         switch metadata.place {
-        case .journal(let journal): prepareMigrationToEtcd(from: journal)
+        case .journal(let journal):
+            storedAt = journal.storedAt
+            prepareMigrationToEtcd(from: journal)
         case .etcd(let store):
             makeMember(store, kept: metadata.kept)
         }
@@ -217,7 +221,7 @@ package final class ControlThread {
 
     private func register(_ endpoints: [BrokerEndpoint], _ done: @escaping @Sendable (StartupError?) -> Void) {
         if let cluster { return cluster.join(endpoints, completion: done) }
-        controllerEvents.registerAlone(endpoints, context) { isStored in
+        controllerEvents.registerAlone(endpoints, context, storedAt: storedAt) { isStored in
             done(isStored ? nil : StartupError(.environment, "the broker could not be registered"))
         }
     }

@@ -71,12 +71,18 @@ final class ControllerEventManager {
 
     /// Registers a broker that is alone. `completion` is called with true when all shards know the registration, or with false
     /// if it could not be stored.
-    func registerAlone(_ endpoints: [BrokerEndpoint], _ context: BrokerContext, completion: @escaping (Bool) -> Void) {
+    ///
+    /// - Parameter storedAt: when an earlier run has last stored the metadata.
+    func registerAlone(
+        _ endpoints: [BrokerEndpoint], _ context: BrokerContext, storedAt: WallTime?,
+        completion: @escaping (Bool) -> Void
+    ) {
         decide { [self] controller, _ in
             var registration = BrokerRegistration(
                 brokerId: context.nodeID, incarnationId: context.incarnationID, endpoints: endpoints,
                 rack: context.configuration.rack, logDirectories: context.directories.map(\.id))
             registration.lowestLeaderEpoch = .lowest(at: loop.wallTime)
+            if let storedAt { registration.elapsedNumbers = ElapsedNumbers(since: storedAt, now: loop.wallTime) }
             return decision(controller.registerBroker(registration)) { epoch in completion(epoch != nil) }
         }
     }

@@ -29,6 +29,8 @@ public struct BrokerRegistration: Sendable {
     public var needsOtherLeaders = false
     /// For a broker that is alone: `LeaderEpoch.lowest(at:)` of its start.
     public var lowestLeaderEpoch: LeaderEpoch = 0
+    /// For a broker that is alone: what may have been used since the last change of its metadata.
+    public var elapsedNumbers = ElapsedNumbers.zero
 
     public init(
         brokerId: NodeID, incarnationId: UUID, endpoints: [BrokerEndpoint], rack: String? = nil,

@@ -123,9 +123,20 @@ extension Controller {
         let registered = after(records)
         records += registered.changePartitions(of: registered.image.topics.all) { $0.leader == .none }
         let leads = after(records).image.topics.all.contains { $0.partitions.contains { $0.leader == id } }
-        let lowest = image.formatLevel.hasClockLeaderEpochs ? registration.lowestLeaderEpoch : 0
+        let nextProducerID = registration.elapsedNumbers.advance(producerID: image.nextProducerId)
+        if nextProducerID > image.nextProducerId {
+            records.append(.producerIds(ProducerIdsRecord(brokerId: id, brokerEpoch: epoch, nextId: nextProducerID)))
+        }
+        let lowest = lowestLeaderEpoch(for: registration)
         if leads { records.append(.leaderEpochRise(LeaderEpochRiseRecord(brokerId: id, lowestEpoch: lowest))) }
         return records
+    }
+
+    /// A restore from the bucket puts the epochs ahead of the clock, which alone would not tell two later starts apart.
+    private func lowestLeaderEpoch(for registration: BrokerRegistration) -> LeaderEpoch {
+        guard image.formatLevel.hasClockLeaderEpochs else { return 0 }
+        let advanced = registration.elapsedNumbers.advance(leaderEpoch: image.highestLeaderEpoch)
+        return max(registration.lowestLeaderEpoch, advanced)
     }
 
     private func check(_ registration: BrokerRegistration) throws(ControllerError) {

@@ -9,6 +9,8 @@ import MartletMetadata
 public final class EmbeddedLog: MetadataLog {
     /// What opening has found that a clean stop does not leave behind.
     public let notices: [StoreNotice]
+    /// When the metadata that opening has found was stored; nil for a new log.
+    public let storedAt: WallTime?
     /// Set if the log goes on elsewhere. It takes no changes then.
     public var successor: LogSuccessor? { journal.successor }
     private let jobs: any StoreJobs
@@ -52,6 +54,7 @@ public final class EmbeddedLog: MetadataLog {
 
     private init(_ opened: EntryJournal.Opened, _ jobs: any StoreJobs) {
         notices = opened.notices
+        storedAt = opened.storedAt
         contents = opened.deliveries
         journal = opened.journal
         self.jobs = jobs

@@ -11,6 +11,8 @@ struct EntryJournal: Sendable {
         var journal: EntryJournal
         var deliveries: [MetadataDelivery]
         var notices: [StoreNotice]
+        /// When the newest entry or snapshot was written; nil for an empty journal.
+        var storedAt: WallTime?
     }
 
     struct Appended: Sendable {
@@ -51,7 +53,8 @@ struct EntryJournal: Sendable {
         }
         let entries = try journal.follow(contents.batches)
         if !entries.isEmpty { deliveries.append(.entries(entries)) }
-        return Opened(journal: journal, deliveries: deliveries, notices: contents.notices)
+        let storedAt = (contents.batches.last?.time ?? contents.snapshot?.time).map(WallTime.init(timestamp:))
+        return Opened(journal: journal, deliveries: deliveries, notices: contents.notices, storedAt: storedAt)
     }
 
     private init(store: EmbeddedStore, position: MetadataPosition) {

@@ -2,12 +2,13 @@
 
 import contextlib
 import json
+import shutil
 import time
 
 import pytest
 from confluent_kafka import TopicPartition
 
-from testkit import backups, queues, raw
+from testkit import backups, mirrors, queues, raw
 from testkit.backups import TIERED, Backup, checkpoint, committed, numbers, produce, read, values
 from testkit.cli import Terminal, call, run
 from testkit.clients import create_topic
@@ -363,3 +364,19 @@ def test_a_restore_outlives_its_point_and_is_in_the_points_meanwhile(make_broker
     assert values(broker, "tiered") == ["<tiered>"]
     call(broker, "topic", "delete", "orders", "tiered")
     wait_until(lambda: not backup.files_with(b"<intact>") + backup.files_with(b"<tiered>"))
+
+
+@pytest.mark.nightly
+def test_an_older_archive_gets_a_higher_leader_epoch_than_the_restored_topic(broker, tmp_path):
+    create_topic(broker, "orders")
+    produce(broker, "orders", ["first"])
+    assert broker.stop() == 0
+    shutil.copytree(broker.data, tmp_path / "archive")
+    checkpoint(broker.start())
+    call(broker, "topic", "delete", "orders")
+    restore(broker)
+    restored = mirrors.leader_epoch(broker, "orders")
+    assert broker.stop() == 0
+    shutil.rmtree(broker.data)
+    shutil.move(tmp_path / "archive", broker.data)
+    assert mirrors.leader_epoch(broker.start(), "orders") > restored

@@ -103,7 +103,9 @@ def test_one_broker_is_restored(make_broker):
     machine.run(*blocks("Back up a broker"))
     produce(broker, range(100, 200))
     call(broker, "topic", "create", "later")
+    used = producer_id(broker)
     assert "no damage" in machine.run(*blocks("Restore one broker"))
+    assert producer_id(broker) > used
     assert consumed(broker) == list(range(100))
     assert "later" not in call(broker, "topic", "list")
 

@@ -56,7 +56,7 @@ package struct OfflineRecoveryRun {
         do {
             let comparison = try CopyComparison(exports, etcd, from: source)
             try report(comparison.text + "\n")
-            return try RecoveryPlan(comparison, acceptedMissing: acceptedMissing)
+            return try RecoveryPlan(comparison, acceptedMissing: acceptedMissing, now: .current())
         } catch RecoveryRefusal.nothingLost {
             return nil
         } catch let refusal as RecoveryRefusal {

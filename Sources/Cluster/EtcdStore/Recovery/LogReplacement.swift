@@ -16,6 +16,8 @@ struct LogReplacement: Sendable {
     /// The highest offset and generation that are known to have been used.
     private var used: MetadataPosition
     private var nextProducerID: Int64
+    /// Skipped as well. The same archives may be recovered twice, and a fixed number would then give the same results.
+    var elapsedNumbers = ElapsedNumbers.zero
 
     init(_ source: MetadataCopy) {
         clusterID = source.clusterID
@@ -50,12 +52,12 @@ struct LogReplacement: Sendable {
             // A lost change may have moved a replica back, and made it the only one.
             if case .removal = record { return nil }
             guard case .partition(var partition) = record else { return record }
-            partition.state.leaderEpoch = LeaderEpoch(
-                partition.state.leaderEpoch.rawValue &+ LogReplacement.skipped.epochs)
+            let leaderEpoch = elapsedNumbers.advance(leaderEpoch: partition.state.leaderEpoch)
+            partition.state.leaderEpoch = LeaderEpoch(leaderEpoch.rawValue &+ LogReplacement.skipped.epochs)
             partition.state.partitionEpoch &+= LogReplacement.skipped.epochs
             return .partition(partition)
         }
-        let nextID = nextProducerID &+ LogReplacement.skipped.producerIDs
+        let nextID = elapsedNumbers.advance(producerID: nextProducerID) &+ LogReplacement.skipped.producerIDs
         return raised + [.producerIds(ProducerIdsRecord(brokerId: .none, brokerEpoch: .unknown, nextId: nextID))]
     }
 }

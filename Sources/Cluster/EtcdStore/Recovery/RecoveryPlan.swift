@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletClocks
 import MartletMetadata
 
 /// What an offline recovery stores in etcd, and what the operator has to know before.
@@ -43,7 +44,7 @@ public struct RecoveryPlan: Sendable {
 
     /// - Parameter acceptedMissing: the brokers of which anything may be missing.
     /// - Throws: if a recovery is not needed or not safe, as when a broker is missing or the copies have diverged.
-    public init(_ comparison: CopyComparison, acceptedMissing: Set<NodeID>) throws(RecoveryRefusal) {
+    public init(_ comparison: CopyComparison, acceptedMissing: Set<NodeID>, now: WallTime) throws(RecoveryRefusal) {
         let missing = comparison.missing.map(\.broker).filter { !acceptedMissing.contains($0) }
         guard missing.isEmpty else { throw .missing(missing) }
         guard !comparison.isEtcdComplete else { throw .nothingLost }
@@ -52,6 +53,8 @@ public struct RecoveryPlan: Sendable {
         self.comparison = comparison
         etcdHead = comparison.rows[0].newest
         replacement = LogReplacement(comparison.source)
+        let newestTime = comparison.rows.compactMap(\.copy?.time).max() ?? 0
+        replacement.elapsedNumbers = ElapsedNumbers(since: WallTime(timestamp: newestTime), now: now)
         for row in others { replacement.giveUp(row.newest, row.copy?.image) }
 
         let logs = sortLogs()

@@ -6,7 +6,7 @@ extension LeaderEpoch {
     private static let clockOriginMs: Int64 = 1_767_225_600_000
     private static let clockStepMs: Int64 = 500
     /// The clock reaches this in 2057. It leaves 147 million epochs for elections.
-    private static let highestFromClock: Int64 = 2_000_000_000
+    static let highestFromClock: Int64 = 2_000_000_000
 
     /// The lowest epoch for a single broker that starts at this time; 0 if the time is before 2026 or after 2057.
     ///

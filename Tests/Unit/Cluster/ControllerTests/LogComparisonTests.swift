@@ -164,6 +164,7 @@ import Testing
         _ = try cluster.start(1) {
             $0.isFenced = false
             $0.lowestLeaderEpoch = .lowest(at: time)
+            $0.elapsedNumbers = ElapsedNumbers(since: Self.time, now: time)
         }
         return try cluster.state.leaderEpoch
     }
@@ -174,6 +175,27 @@ import Testing
         var original = archive
         let used = try start(&original, at: Self.time)
         #expect(try start(&archive, at: Self.time + .seconds(1)) > used)
+    }
+
+    @Test func anArchiveWhoseEpochsAreAheadOfTheClockGivesNoNumberTwice() throws {
+        var archive = try TestCluster()
+        _ = try archive.create([topic("t")])
+        let ahead = LeaderEpoch.lowest(at: Self.time + .seconds(5_000))
+        try archive.take([.leaderEpochRise(LeaderEpochRiseRecord(brokerId: 1, lowestEpoch: ahead))])
+        var original = archive
+        let used = try start(&original, at: Self.time + .seconds(1))
+        let usedIDs = try original.controller.allocateProducerIds(brokerId: 1, brokerEpoch: original.epoch(of: 1)).reply
+            .get()
+        #expect(try start(&archive, at: Self.time + .seconds(2)) > used)
+        #expect(archive.image.nextProducerId >= usedIDs.upperBound)
+    }
+
+    @Test(arguments: [Int64.min, 0, .max]) func aTimeThatCannotBeTrueSkipsNothing(timestamp: Int64) {
+        let time = WallTime(timestamp: timestamp)
+        for elapsed in [ElapsedNumbers(since: time, now: Self.time), ElapsedNumbers(since: Self.time, now: time)] {
+            #expect(elapsed.advance(leaderEpoch: 7) == 7)
+            #expect(elapsed.advance(producerID: 7) == 7)
+        }
     }
 
     @Test func aPartitionWithoutALeaderGetsTheEpochOfTheClock() throws {

@@ -14,6 +14,8 @@ private let rule = AclBinding(.allow, .user("ann"), .read, ResourcePattern(.topi
 
 /// A metadata log. A copy of the value is a branch of it.
 private struct History {
+    static let copiedAt = WallTime(timestamp: 1_800_000_000_000)
+
     private var image = ClusterImage.empty
     private var entries: [AppliedEntry] = []
     private var random = ProcessRandomNumberGenerator()
@@ -54,7 +56,7 @@ private struct History {
 
     func copy(knowsEntries: Bool = true) -> MetadataCopy {
         MetadataCopy(
-            clusterID: "c", prefix: prefix, image: image, newest: newest, time: 5,
+            clusterID: "c", prefix: prefix, image: image, newest: newest, time: Self.copiedAt.timestamp,
             earlier: knowsEntries ? entries.dropLast() : [], formerLogs: FormerLogs())
     }
 
@@ -75,10 +77,11 @@ private struct History {
 }
 
 private func makePlan(
-    _ exports: [BrokerExport], etcd: MetadataCopy? = nil, from: CopyHolder? = nil, missing: Set<NodeID> = []
+    _ exports: [BrokerExport], etcd: MetadataCopy? = nil, from: CopyHolder? = nil, missing: Set<NodeID> = [],
+    now: WallTime = History.copiedAt
 ) throws(RecoveryRefusal) -> RecoveryPlan {
     let contents = EtcdContents(prefix: prefix, clusterID: etcd?.clusterID, copy: etcd)
-    return try RecoveryPlan(try CopyComparison(exports, contents, from: from), acceptedMissing: missing)
+    return try RecoveryPlan(try CopyComparison(exports, contents, from: from), acceptedMissing: missing, now: now)
 }
 
 extension RecoveryPlan {
@@ -105,6 +108,14 @@ extension RecoveryPlan {
             image.acls.count == 0 && image.nextProducerId > 1_000_000 && image.brokers.values.allSatisfy(\.isFenced))
         #expect(image.position.controllerEpoch == 2 && image.position.offset > 1_000_000)
         #expect(try plan.partition().leaderEpoch > 50_000)
+    }
+
+    @Test func aSecondRecoveryFromTheSameArchivesGoesBeyondTheFirst() throws {
+        let exports = try History().exports
+        let first = try makePlan(exports, now: History.copiedAt + .seconds(60))
+        let second = try makePlan(exports, now: History.copiedAt + .seconds(120))
+        #expect(try second.partition().leaderEpoch.rawValue > first.partition().leaderEpoch.rawValue + 100)
+        #expect(try second.image().nextProducerId > first.image().nextProducerId + 100_000)
     }
 
     @Test func whatIsMissingHasToBeAccepted() throws {
@@ -308,7 +319,8 @@ extension RecoveryPlan {
     private func plan(_ exports: [BrokerExport], from: CopyHolder? = nil) throws -> RecoveryPlan {
         var contents: EtcdContents?
         recovery().read { contents = try? $0.get() }
-        return try RecoveryPlan(CopyComparison(exports, try #require(contents), from: from), acceptedMissing: [])
+        return try RecoveryPlan(
+            CopyComparison(exports, try #require(contents), from: from), acceptedMissing: [], now: History.copiedAt)
     }
 
     private func store(_ plan: RecoveryPlan) -> [RecoveryProblem?] {

@@ -37,7 +37,7 @@ import Testing
         recovery.read { contents = try? $0.get() }
         let exports = try [1, 2, 3].map { try export($0, cluster) }
         let comparison = try CopyComparison(exports, try #require(contents), from: source)
-        recovery.store(try RecoveryPlan(comparison, acceptedMissing: [])) { outcomes.append($0) }
+        recovery.store(try RecoveryPlan(comparison, acceptedMissing: [], now: .distantPast)) { outcomes.append($0) }
         #expect(outcomes == [nil])
     }
 

@@ -100,7 +100,9 @@ extension TopicRestorePlan {
     fileprivate func raisingLeaderEpochs(of records: [MetadataRecord]) -> [MetadataRecord] {
         let highestAtPoint = backup.topic.partitions.map(\.leaderEpoch).max() ?? 0
         let highestDeleted = partitionKeys.compactMap { deletedPartition($0.partition)?.leaderEpoch }.max() ?? 0
-        let afterPoint = backup.point.leaderEpoch(after: highestAtPoint, now: now)
+        let afterPoint =
+            present.isShared
+            ? backup.point.leaderEpoch(after: highestAtPoint, now: now) : epochOfSingleBroker(after: highestAtPoint)
         let afterDeletion = LeaderEpoch(highestDeleted.rawValue &+ 1)
         let leaderEpoch = max(afterPoint, afterDeletion)
         return records.map { record in
@@ -108,6 +110,13 @@ extension TopicRestorePlan {
             partition.state.leaderEpoch = leaderEpoch
             return .partition(partition)
         }
+    }
+
+    /// A single broker has had no epoch beyond its present ones and its clock. A margin on top of those would be lost with the
+    /// restore of an older archive, which would then lower the epochs.
+    private func epochOfSingleBroker(after highestAtPoint: LeaderEpoch) -> LeaderEpoch {
+        let highest = max(highestAtPoint, present.highestLeaderEpoch)
+        return max(LeaderEpoch(highest.rawValue &+ 1), .lowest(at: now))
     }
 
     /// An empty partition gets a recovery too, so that it does not serve before the others.
