@@ -195,6 +195,20 @@ def test_offsets_are_reset_as_kafkas_tool_would(broker, orders, target, expected
     assert committed(broker, "moved") == expected
 
 
+def test_a_shift_counts_from_where_the_log_has_lost_records(make_broker):
+    broker = make_broker().start()
+    ok(broker, "produce", "orders", input="kept\n" * 10)
+    first_epoch = mirrors.leader_epoch(broker, "orders")
+    assert broker.stop() == 0
+    ok(broker.start(), "produce", "orders", input="new\n" * 20)
+    # The group has read 15 records of the first epoch that the log no longer has.
+    consumer = Consumer({"bootstrap.servers": broker.address, "group.id": "moved"})
+    consumer.commit(offsets=[TopicPartition("orders", 0, 25, leader_epoch=first_epoch)], asynchronous=False)
+    consumer.close()
+    (move,) = rows(ok(broker, "group", "reset-offsets", "moved", "--all-topics", "--shift-by", "1", "--json"))
+    assert (move["from"], move["to"]) == (25, 11)
+
+
 def test_offsets_outside_of_the_log_are_brought_into_it_and_that_is_said(broker, orders):
     commit(broker, "moved", {0: 5, 1: 10})
     command = ["group", "reset-offsets", "moved", "--topic", "orders:0,1", "--to-offset", "15"]

@@ -32,7 +32,8 @@ package enum OffsetTarget: Equatable {
     /// The group's present offset, or the end of the partition if it has none.
     case current
     case offset(Int64)
-    /// This many records from the group's present offset; backwards if the number is negative.
+    /// This many records from the group's present offset; backwards if the number is negative. If the log has lost records
+    /// before that offset, they count from the truncation.
     case shift(Int64)
     /// The first record at or after this time, in milliseconds since 1970.
     case time(Int64)
@@ -49,6 +50,8 @@ package struct OffsetBounds: Equatable {
     var atTime: Int64?
     /// `committed` with its leader epoch.
     var committedPosition: LogPosition?
+    /// Where the group would go on, if the log has lost records before `committed`. It is looked up only for a shift.
+    var truncatedAt: Int64?
     var skipped = SkippedOffsets()
 }
 
@@ -118,7 +121,7 @@ extension OffsetTarget {
         case .offset(let offset): return offset
         case .shift(let distance):
             guard let committed = bounds.committed else { throw .nothingToShift(partition) }
-            return bounds.skipped.offset(shifting: committed, by: distance)
+            return bounds.skipped.offset(shifting: bounds.truncatedAt ?? committed, by: distance)
         case .time: return bounds.atTime ?? bounds.latest
         case .listed(let offsets): return offsets[partition] ?? bounds.committed ?? bounds.latest
         }
@@ -265,22 +268,29 @@ extension GroupAdmin {
         func look(up position: StartPosition, onSuccess: @escaping (Offsets) -> Void) {
             client.admin.topics.offsets(of: partitions, at: position, completion: orFail(completion, onSuccess))
         }
-        func finish(earliest: Offsets, latest: Offsets, atTime: Offsets) {
+        func finish(earliest: Offsets, latest: Offsets, atTime: Offsets = [:], truncations: Offsets = [:]) {
             var bounds: [TopicPartition: OffsetBounds] = [:]
             for (partition, start) in earliest {
                 bounds[partition] = OffsetBounds(
                     committed: committed[partition]?.offset, earliest: start, latest: latest[partition] ?? start,
                     atTime: atTime[partition], committedPosition: committed[partition]?.position,
-                    skipped: client.metadata.skippedOffsets(of: partition))
+                    truncatedAt: truncations[partition], skipped: client.metadata.skippedOffsets(of: partition))
             }
             completion(.success(Result { () throws(OffsetPlanError) in try target.plan(bounds) }))
         }
         look(up: .earliest) { earliest in
             look(up: .latest) { latest in
-                guard case .time(let time) = target else {
-                    return finish(earliest: earliest, latest: latest, atTime: [:])
+                switch target {
+                case .time(let time):
+                    look(up: .notOlderThan(time)) { finish(earliest: earliest, latest: latest, atTime: $0) }
+                case .shift:
+                    let positions = committed.filter { partitions.contains($0.key) }.mapValues(\.position)
+                    let found = orFail(completion) { (truncations: Offsets) in
+                        finish(earliest: earliest, latest: latest, truncations: truncations)
+                    }
+                    client.truncations(before: positions, completion: found)
+                case .earliest, .latest, .current, .offset, .listed: finish(earliest: earliest, latest: latest)
                 }
-                look(up: .notOlderThan(time)) { finish(earliest: earliest, latest: latest, atTime: $0) }
             }
         }
     }

@@ -27,6 +27,10 @@ package final class NewestFirstSearch<Copy> {
     private let makeCopier: () -> Copier
     private let completion: AdminCompletion<Outcome>
     private let startedAt: MonotonicTime
+    /// What this step may read.
+    private let ranges: OffsetRanges
+    /// The latest leader epochs in which the logs are known to have all offsets of the ranges.
+    private var checkedEpochs: [TopicPartition: Int32]
     private var scan: BackwardScan
     private var completedRounds = 0
     private var deletedCount: Int64 = 0
@@ -49,34 +53,46 @@ package final class NewestFirstSearch<Copy> {
         self.makeCopier = makeCopier
         self.completion = completion
         startedAt = client.loop.now
-        let ranges = filter.narrow(selection.ranges).filter { !$0.value.isEmpty }
+        ranges = filter.narrow(selection.ranges).filter { !$0.value.isEmpty }
+        checkedEpochs = selection.leaderEpochs
         scan = BackwardScan(ranges, limit: limit, maximumBytes: maximumBytes)
     }
 
     package func start() {
         let longRanges = selection.ranges.filter { $0.value.upperBound &- $0.value.lowerBound > Self.longRange }
-        guard !longRanges.isEmpty else { return checkEnds() }
+        guard !longRanges.isEmpty else { return checkEnds(completion: readNextWindows) }
         // A selection from a cursor has no skipped offsets. Without them the search is only slower.
         client.describeCluster(topics: [selection.topic]) { [self] result in
             if case .success(let cluster) = result { scan.skipped = cluster.skippedOffsets(of: longRanges.keys) }
-            checkEnds()
+            checkEnds(completion: readNextWindows)
         }
     }
 
-    /// If a log was truncated into a range, a reader would wait for the range's end. So new leaders are asked for their ends.
-    private func checkEnds() {
-        let withNewLeaders = scan.windows.keys.filter { partition in
-            client.metadata.partition(partition)?.leaderEpoch != selection.leaderEpochs[partition]
+    /// Fails the step if a new leader lacks the end of a range. A reader checks only its start: it would wait for the end, or
+    /// take the records that have been written there since.
+    private func checkEnds(completion next: @escaping () -> Void) {
+        var ends = LogPositions()
+        for (partition, range) in ranges {
+            let presentEpoch = client.metadata.partition(partition)?.leaderEpoch
+            guard presentEpoch != checkedEpochs[partition] else { continue }
+            ends[partition] = LogPosition(
+                topicID: selection.topicID, offset: range.upperBound, leaderEpoch: checkedEpochs[partition] ?? -1)
+            checkedEpochs[partition] = presentEpoch
         }
-        guard !withNewLeaders.isEmpty else { return readNextWindows() }
-        let found = orFail(completion) { [self] (logs: OffsetRanges) in
-            for (partition, log) in logs where log.upperBound < scan.windows[partition]?.upperBound ?? 0 {
-                let message = "\(partition) was truncated to offset \(log.upperBound) during the search"
-                return completion(.failure(ClientError(.logTruncated, message)))
+        guard !ends.isEmpty else { return next() }
+        let found = orFail(completion) { [self, ends] (truncations: [TopicPartition: Int64]) in
+            let measured = orFail(completion) { [self] (logs: OffsetRanges) in
+                for (partition, log) in logs {
+                    let end = truncations[partition] ?? log.upperBound
+                    guard end < ends[partition]?.offset ?? 0 else { continue }
+                    let message = "\(partition) was truncated to offset \(end) during the search"
+                    return completion(.failure(ClientError(.logTruncated, message)))
+                }
+                next()
             }
-            readNextWindows()
+            client.bounds(of: Array(ends.keys), completion: measured)
         }
-        client.bounds(of: withNewLeaders, completion: found)
+        client.truncations(before: ends, completion: found)
     }
 
     private func readNextWindows() {
@@ -124,7 +140,7 @@ package final class NewestFirstSearch<Copy> {
         var lacksRoom = false
         let loaded = orFail(completion) { [self] (copies: [Copy?]) in
             guard !lacksRoom else { return loadMatches(count: max(count / 2, 1)) }
-            finish(delivering: copies.compactMap(\.self), of: count)
+            checkEnds { [self] in finish(delivering: copies.compactMap(\.self), of: count) }
         }
         let reader = PageReader(of: selection, client: client, isolationLevel: isolationLevel)
         let copyIfThereIsRoom = { (record: ConsumedRecord, partition: TopicPartition) -> Copy? in

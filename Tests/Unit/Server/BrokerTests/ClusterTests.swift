@@ -178,6 +178,30 @@ import Testing
         #expect(try move(to: "etcd://etcd:2379/test").contains("moving the other way"))
     }
 
+    @Test func aShareGroupIsResetOnlyWhileALeaderSaysWhatTheOffsetMeans() throws {
+        let cluster = try SimulatedCluster(seed: 1, brokers: 2) { _ in
+            ["offsets.topic.replication.factor": "2", "offsets.topic.num.partitions": "1", "min.insync.replicas": "1"]
+        }
+        let client = try ClusterClient(of: cluster)
+        try client.createTopic(on: [2])
+        #expect(try client.produce(to: 2) == .none)
+        _ = try client.call(1, FindCoordinatorRequest(key: "workers"), 3...3)
+        cluster.pass(.seconds(2))
+        cluster.stop(2)
+        cluster.pass(.seconds(2))
+        func reset(to offset: Int64) throws -> ErrorCode {
+            let topic = AlterShareGroupOffsetsRequest.AlterShareGroupOffsetsRequestTopic(
+                topicName: "t", partitions: [.init(partitionIndex: 0, startOffset: offset)])
+            return try client.call(1, AlterShareGroupOffsetsRequest(groupId: "workers", topics: [topic]), 0...0)
+                .errorCode
+        }
+        #expect(try reset(to: 0) == .none)
+        #expect(try reset(to: 1) == .coordinatorNotAvailable)
+        try cluster.start(2)
+        cluster.pass(.seconds(2))
+        #expect(try reset(to: 1) == .none)
+    }
+
     @Test func leadersGoOnWithoutEtcd() throws {
         let cluster = try SimulatedCluster(seed: 9, brokers: 3)
         let client = try ClusterClient(of: cluster)

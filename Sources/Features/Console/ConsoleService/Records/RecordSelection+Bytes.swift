@@ -6,7 +6,7 @@ import MartletTopicRecords
 /// The position in a cursor, and the content of the id of an event.
 ///
 ///     version                      1 byte
-///     has leader epochs            1 byte
+///     has leader epochs            1 byte, always true when it is written
 ///     topic id                     16 bytes
 ///     unavailable partitions       their count, then each number, as varints
 ///     ranges, up to the end        partition (varint), first offset (varlong), length (varlong),
@@ -20,14 +20,12 @@ extension RecordSelection {
     private static let version: UInt8 = 0xF8
     /// Stands for the length of a range without an end.
     private static let unbounded: Int64 = -1
-    /// The whole has to fit into a URL or a header, so the largest selections go without epochs.
+    /// The whole has to fit into a URL or a header. In the first format the largest selections do so only without epochs.
     private static let maximumPartitionsWithEpochs = RecordQuery.maximumPartitions / 2
 
     func encoded(at level: FormatLevel) -> [UInt8] {
         level.hasVersionedCursors ? encodedWithVersion : encodedInFirstFormat
     }
-
-    private var hasRoomForEpochs: Bool { ranges.count <= Self.maximumPartitionsWithEpochs }
 
     private var nonEmptyRanges: [(key: TopicPartition, value: Range<Int64>)] {
         ranges.sorted { $0.key < $1.key }.filter { !$0.value.isEmpty }
@@ -36,16 +34,17 @@ extension RecordSelection {
     private var encodedWithVersion: [UInt8] {
         var writer = ByteWriter()
         writer.write(Self.version)
-        writer.write(hasRoomForEpochs)
+        writer.write(true)
         writeTopic(into: &writer)
         for (partition, range) in nonEmptyRanges {
             write(range, of: partition, into: &writer)
-            if hasRoomForEpochs { writer.writeVarint(leaderEpochs[partition] ?? -1) }
+            writer.writeVarint(leaderEpochs[partition] ?? -1)
         }
         return writer.bytes
     }
 
     private var encodedInFirstFormat: [UInt8] {
+        let hasRoomForEpochs = ranges.count <= Self.maximumPartitionsWithEpochs
         var writer = ByteWriter()
         writeTopic(into: &writer)
         for (partition, range) in nonEmptyRanges {

@@ -37,12 +37,12 @@ package struct ShareGroupAdministration {
 
     /// Sets those positions that the group lacks. Workers may be running.
     func start(at positions: [ShareReset], completion: @escaping Completion) {
-        addLogHistories(to: positions) { submit(.start($0), completion: completion) }
+        addLogHistories(to: positions, onFailure: completion) { submit(.start($0), completion: completion) }
     }
 
     /// Replaces positions, and creates the group if there is none. It fails with NON_EMPTY_GROUP while the group is in use.
     package func reset(to positions: [ShareReset], completion: @escaping Completion) {
-        addLogHistories(to: positions) { resets in
+        addLogHistories(to: positions, onFailure: completion) { resets in
             changeIfUnused(completion: completion) { submit(.alter(resets), completion: $0) }
         }
     }
@@ -131,16 +131,27 @@ package struct ShareGroupAdministration {
     }
 
     /// Asks the leaders which records the offsets refer to, since a log may lose them before a worker comes. Without a
-    /// response a reset goes ahead as it is.
-    private func addLogHistories(to resets: [ShareReset], completion: @escaping ([ShareReset]) -> Void) {
-        let completed = ResultCollector<ShareReset>(count: resets.count, completion: completion)
+    /// leader an offset could mean the records of any replica, so the caller gets an error that clients retry.
+    private func addLogHistories(
+        to resets: [ShareReset], onFailure: @escaping Completion, onSuccess: @escaping ([ShareReset]) -> Void
+    ) {
+        let completed = ResultCollector<ShareReset?>(count: resets.count) { responses in
+            let described = responses.compactMap(\.self)
+            guard described.count == resets.count else {
+                let message = "The leader of a partition has not said which records the offset refers to."
+                return onFailure(ControllerError(.coordinatorNotAvailable, message))
+            }
+            onSuccess(described)
+        }
         forEachInSlices(resets[...]) { index, reset in
             guard reset.offset > 0 else { return completed.put(reset, at: index) }
             let payload = SharePartitionValue(startingAt: reset.offset).payload
             router.send(.addLogHistory, group: Name(group), partition: reset.partition, payload: payload) { result in
+                // An earlier build does not know the question, and says INVALID_REQUEST.
+                let hasResponded = result.errorCode == .none || result.errorCode == .invalidRequest
                 var reset = reset
                 reset.logHistory = result.state?.logHistory
-                completed.put(reset, at: index)
+                completed.put(hasResponded ? reset : nil, at: index)
             }
         }
     }

@@ -41,6 +41,18 @@ import Testing
         #expect(selection.encoded(at: .zero) == withoutVersion)
     }
 
+    @Test func theLargestPositionHasItsEpochsAndFitsIntoAHeader() {
+        var selection = RecordSelection(topic: "t", topicID: .zero, ranges: [:], unavailable: [])
+        for index in 0..<Int32(RecordQuery.maximumPartitions) {
+            let partition = TopicPartition(topic: "t", partition: index)
+            selection.ranges[partition] = (1 << 61)..<(1 << 62)
+            selection.leaderEpochs[partition] = .max
+        }
+        let bytes = selection.encoded(at: .newest)
+        #expect(RecordSelection.decode(bytes, topic: "t") == selection)
+        #expect(bytes.count * 4 / 3 < 36 << 10)
+    }
+
     @Test func positionsAreReadBackAndDamagedOnesDoNotTrap() {
         let partitions = (0...1).map { TopicPartition(topic: "t", partition: $0) }
         var selection = RecordSelection(
