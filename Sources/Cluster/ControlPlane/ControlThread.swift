@@ -43,6 +43,7 @@ package final class ControlThread {
         on loop: EventLoop, _ context: BrokerContext, leaseStandby: LeaseStandby,
         completion: @escaping (Result<ControlThread, StartupError>) -> Void
     ) {
+        loop.referenceClock = context.status.health.referenceClock
         MetadataOpening.run(context, on: loop) { opened in
             switch opened {
             case .success(let metadata):
@@ -59,7 +60,6 @@ package final class ControlThread {
         self.context = context
         self.leaseStandby = leaseStandby
         disks = DiskWatch(context: context, loop: loop)
-        loop.referenceClock = context.status.health.referenceClock
         lockedAt = loop.wallTime
         proposals = metadata.proposals
         let controllerEvents = ControllerEventManager(

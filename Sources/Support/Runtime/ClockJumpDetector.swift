@@ -2,7 +2,7 @@
 public struct ClockJumpDetector: Sendable {
     /// A smaller change between two readings is a correction, and counts at once.
     static let tolerance = Interval.seconds(60)
-    private static let probation = Interval.seconds(86_400)
+    static let probation = Interval.seconds(86_400)
 
     /// The last readings of both clocks that were accepted.
     private var accepted: (wall: WallTime, monotonic: MonotonicTime)

@@ -10,15 +10,19 @@ public struct ClockReading: Sendable {
     public let earliest: WallTime
     public let latest: WallTime
     public let hasJumped: Bool
+    /// Whether the only doubt is that no other broker has confirmed the clock since the start.
+    public let isOnlyUnconfirmed: Bool
 
     /// - Parameters:
     ///   - jump: see `ClockJumpDetector.jump`.
     ///   - skew: see `ReferenceClock.skew`.
-    public init(system: WallTime, jump: Interval, skew: Interval?) {
+    ///   - unconfirmedLead: see `ReferenceClock.unconfirmedLead`.
+    public init(system: WallTime, jump: Interval, skew: Interval?, unconfirmedLead: Interval = .zero) {
         self.system = system
         hasJumped = jump != .zero
+        isOnlyUnconfirmed = unconfirmedLead > .zero && !hasJumped
         // Deleting can wait for a day, even if the others confirm a jump forward.
-        earliest = system - max(jump, skew ?? .zero, .zero)
+        earliest = system - max(jump, skew ?? .zero, unconfirmedLead)
         // Clients see this time, so a jump back counts as soon as the others confirm it.
         latest = system - min(skew ?? jump, .zero)
     }

@@ -139,7 +139,10 @@ public final class EventLoop {
         if let readingOfTick { return readingOfTick }
         let system = WallTime.current()
         let jump = jumpDetector.jump(wall: system, monotonic: now)
-        let reading = ClockReading(system: system, jump: jump, skew: referenceClock?.skew(of: system, at: now))
+        // In this order, a doubt that has just ended comes with the times that have ended it.
+        let unconfirmedLead = referenceClock?.unconfirmedLead(of: system, at: now) ?? .zero
+        let skew = referenceClock?.skew(of: system, at: now)
+        let reading = ClockReading(system: system, jump: jump, skew: skew, unconfirmedLead: unconfirmedLead)
         readingOfTick = reading
         return reading
     }

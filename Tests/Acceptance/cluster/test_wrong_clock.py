@@ -8,7 +8,7 @@ import pytest
 
 from testkit import clients, http_api, wire
 from testkit.brokers import StartFailed
-from testkit.cli import call, martlet
+from testkit.cli import call, describe_topic, martlet
 from testkit.clocks import AdjustableClock, shifted_clock, start_with_environment
 from testkit.clusters import Cluster
 from testkit.raw import Raw
@@ -65,6 +65,39 @@ def test_a_broker_that_starts_in_the_future_deletes_nothing_early(tmp_path):
             cluster.call("consume", "kept", "--from", "beginning", "--until-end", "--format", "{value}") == "record\n"
         )
         wait_until(lambda: "ahead of the other brokers" in wrong.log_text())
+
+
+def test_a_broker_that_starts_alone_in_the_future_waits_for_a_confirmation(tmp_path):
+    settings = {"log.initial.task.delay.ms": 0, "log.retention.check.interval.ms": 200}
+    with Cluster(tmp_path, settings) as cluster:
+        wrong, second, _ = cluster.brokers
+        for topic in "kept", "expired":
+            cluster.call("topic", "create", topic, "--partitions", "1", "--replication-factor", "1")
+            cluster.call("cluster", "move", f"{topic}:0", "--to", "1")
+        # A limit of size needs no clock.
+        cluster.call("config", "set", "--topic", "expired", "retention.bytes=0")
+        martlet("produce", "kept", broker=cluster, input="record\n", status=0)
+
+        def is_record_kept_by_a_check():
+            martlet("produce", "expired", broker=wrong, input="record\n", status=0)
+            end = describe_topic(wrong, "expired")["partitions"][0]["endOffset"]
+            wait_until(lambda: describe_topic(wrong, "expired")["partitions"][0]["startOffset"] == end)
+            return describe_topic(wrong, "kept")["partitions"][0]["startOffset"] == 0
+
+        assert [broker.stop() for broker in reversed(cluster.brokers)] == [0, 0, 0]
+        # The first run in the future must not vouch for the second.
+        for _ in range(2):
+            start_with_clock(wrong, "+365d")
+            assert is_record_kept_by_a_check()
+            wait_until(lambda: "no other broker has confirmed the clock" in wrong.log_text())
+            assert wrong.stop() == 0
+        second.start()
+        wrong.start()
+        assert is_record_kept_by_a_check()
+
+        assert second.stop() == 0
+        start_with_clock(second, "+365d")
+        wait_until(lambda: describe_topic(wrong, "kept")["partitions"][0]["startOffset"] == 1)
 
 
 def test_two_clocks_that_have_jumped_keep_no_correct_broker_out(tmp_path):

@@ -2,8 +2,10 @@ import MartletBrokerCore
 import MartletBrokerHealth
 import MartletBytes
 import MartletConfiguration
+import MartletEtcdStore
 import MartletKafkaConnections
 import MartletMetadata
+import MartletPartitions
 import MartletRuntime
 
 /// Compares the clock of a starting broker with those of the running ones, before any log is opened. A clock that is far ahead
@@ -22,13 +24,14 @@ struct ClockCheck {
 
     let context: BrokerContext
     let loop: EventLoop
+    let jobs: PoolJobs
 
     /// Also sets the reference clock, so that a smaller error expires nothing early either.
     ///
     /// - Parameter completion: gets an error if the broker must not start.
     func run(in image: ClusterImage, completion: @escaping (StartupError?) -> Void) {
         let others = image.brokers.values.filter { $0.isActive && $0.id != context.nodeID }
-        guard others.count >= Self.minimumReadings else { return completion(nil) }
+        guard others.count >= Self.minimumReadings else { return doubtOwnClock(in: image) { completion(nil) } }
         let securer = LinkSecurer(context.interBroker.links, on: loop, pool: context.loginPool)
         var links: [NodeID: PeerLink] = [:]
         links.connect(to: others, listener: context.configuration.interBrokerListener) { peer in
@@ -37,7 +40,20 @@ struct ClockCheck {
         }
         readClocks(over: Array(links.values), until: loop.now + Self.timeout) { readings in
             context.status.health.referenceClock.update(with: readings, at: loop.now)
+            guard readings.count >= Self.minimumReadings else { return doubtOwnClock(in: image) { completion(nil) } }
             completion(refusal(given: readings))
+        }
+    }
+
+    /// Lets only the time of the last run count for expiry, until other brokers respond. The copies of the metadata have that time.
+    private func doubtOwnClock(in image: ClusterImage, completion: @escaping () -> Void) {
+        guard image.brokers.keys.contains(where: { $0 != context.nodeID }) else { return completion() }
+        let files = context.directories.map { MetadataCopyFile(in: $0.path, context.partitions.fileSystem) }
+        jobs.run({ files.compactMap { try? $0.read()?.time }.max() }) { (timestamp: Int64?) in
+            if let timestamp {
+                context.status.health.referenceClock.doubtTime(after: WallTime(timestamp: timestamp), at: loop.now)
+            }
+            completion()
         }
     }
 

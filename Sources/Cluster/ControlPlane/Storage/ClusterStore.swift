@@ -50,8 +50,9 @@ final class ClusterStore {
             notify: notices.handle)
         self.metadataLog = metadataLog
         copies = MetadataCopyWriter(context: context, loop: loop, jobs: jobs) {
+            // The next start believes this time, so it must not come from a clock that may be ahead.
             let copy = metadataLog.copy(
-                of: follower.image, clusterID: context.identity.id, time: loop.wallTime.timestamp)
+                of: follower.image, clusterID: context.identity.id, time: loop.expiryTime.timestamp)
             return (metadataLog.newestEntry, copy)
         }
         notices.onStop = { [unowned self] problem in onStop?(problem) }

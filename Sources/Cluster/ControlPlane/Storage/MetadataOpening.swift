@@ -97,7 +97,7 @@ struct MetadataOpening {
 
     /// Uses the metadata of a cluster, unless this machine's clock is far from the other brokers'.
     private func adopt(_ store: ClusterStore) {
-        ClockCheck(context: context, loop: loop).run(in: store.follower.image) { error in
+        ClockCheck(context: context, loop: loop, jobs: jobs).run(in: store.follower.image) { error in
             if let error { return completion(.failure(error)) }
             adopt(store.metadataLog, follower: store.follower, place: .etcd(store))
         }

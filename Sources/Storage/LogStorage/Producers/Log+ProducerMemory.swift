@@ -10,6 +10,10 @@ extension Log {
 
     public func keepsInFull(producer id: Int64) -> Bool { producers.entries.active[id] != nil }
 
+    /// Lets the silence of the producers that were read from files count from `latest`. The functions below would take their
+    /// own time for that, which is too early while the clock is in doubt.
+    public func noteUnknownArrivals(at latest: WallTime) { producers.replaceUnknownArrivals(by: latest) }
+
     /// Forgets producers silent for `limit` milliseconds (`producer.id.expiration.ms`) that have no transaction open.
     ///
     /// As in Kafka, their timestamps tell that. But a client that sends old records is not taken for silent while it is heard.

@@ -24,6 +24,7 @@ extension PartitionHost {
             let now = resources.loop.expiryTime
             let limit = resources.configuration.current.logs.producerIdExpiration
             for hosted in topics.hosted {
+                hosted.log.noteUnknownArrivals(at: resources.loop.wallTime)
                 hosted.log.expireProducers(now: now, after: limit)
                 hosted.producerAccounting.review()
             }

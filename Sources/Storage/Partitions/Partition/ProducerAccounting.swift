@@ -87,6 +87,7 @@ struct ProducerAccounting {
     func review() {
         guard !hosted.replica.isClosed else { return }
         let now = hosted.resources.loop.expiryTime
+        log.noteUnknownArrivals(at: hosted.resources.loop.wallTime)
         hosted.producerCharges.exemptCount = log.countProbablySilentProducers(now: now)
         update()
         if ledger.budget.isShort { log.releaseProducerMemory(now: now) }

@@ -36,6 +36,24 @@ import Testing
         #expect(reference.skew(of: tomorrow, at: MonotonicTime(milliseconds: Self.day)) == .zero)
     }
 
+    @Test func theTimeSinceTheLastRunCountsOnceItIsConfirmed() {
+        let stop = WallTime(timestamp: 100 * Self.day)
+        let start = stop + .milliseconds(7 * Self.day)
+        func lead(after readings: [WallTime], atMs elapsed: Int64 = 0) -> Int64 {
+            let reference = ReferenceClock()
+            reference.doubtTime(after: stop, at: .zero)
+            reference.update(with: readings, at: .zero)
+            let wall = start + .milliseconds(elapsed)
+            return reference.unconfirmedLead(of: wall, at: MonotonicTime(milliseconds: elapsed)).milliseconds
+        }
+        #expect(lead(after: [], atMs: Self.day - 1) == 7 * Self.day)
+        #expect(lead(after: [], atMs: Self.day) == 0)
+        #expect(lead(after: [start]) == 0)
+        #expect(lead(after: [start - .milliseconds(Self.day)]) == Self.day)
+        #expect(lead(after: [stop - .milliseconds(Self.day)]) == 7 * Self.day)
+        #expect(lead(after: [stop, stop]) == 0, "the skew counts from now on")
+    }
+
     @Test func theBoundsIncludeEachTimeThatMayBeTrue() {
         func bounds(jump: Int64, skew: Int64?) -> ClosedRange<Int64> {
             let reading = ClockReading(
