@@ -69,6 +69,24 @@ extension Controller {
         return ControllerResult(records: records, reply: ())
     }
 
+    /// Removes a follower from the in-sync and the eligible replicas, before it truncates committed records. The leader epoch rises,
+    /// as in `leaveInSyncReplicas`.
+    ///
+    /// - Parameter leaderEpoch: the one in which the follower has compared its log. In any other, nothing changes.
+    public func giveUpEligibility(
+        of id: NodeID, for key: TopicIDPartition, in leaderEpoch: LeaderEpoch
+    ) -> ControllerResult<Void> {
+        guard let topic = image.topics[key.topicID], let state = image.topics[key], state.leaderEpoch == leaderEpoch,
+            state.leader != .none, state.leader != id
+        else { return ControllerResult(reply: ()) }
+        var change = PartitionChange(state)
+        change.removeInSync(id)
+        change.unreliable = id
+        guard var next = change.conclude(electionRules(of: topic.name)) else { return ControllerResult(reply: ()) }
+        next.leaderEpoch = state.leaderEpoch.next
+        return ControllerResult(records: records(changing: key, from: state, to: next), reply: ())
+    }
+
     /// Changes in-sync replicas as the leaders of partitions ask for, and completes reassignments whose new replicas are all
     /// in sync. There is an outcome for each change, in the same order.
     public func alterPartitions(_ changes: [InSyncChange]) -> ControllerResult<[InSyncOutcome]> {

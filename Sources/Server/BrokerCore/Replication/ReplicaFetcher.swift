@@ -71,7 +71,8 @@ final class ReplicaFetcher {
     /// Resumes a replica that has stored records, or whose log was truncated.
     func logChanged(_ replica: FollowedReplica, hasSucceeded: Bool) {
         let instruction = plan.logChanged(replica.key, hasSucceeded: hasSucceeded, at: now)
-        log.failed(replica, instruction: instruction, reason: "the disk takes no writes", tolerance: .none, at: now)
+        let reason = "the disk takes no writes, or a truncation has to wait"
+        log.failed(replica, instruction: instruction, reason: reason, tolerance: .none, at: now)
         let pause = replica.partition.followerPause
         if hasSucceeded, pause > .zero { plan.pause(replica.key, until: now + pause) }
         scheduleStep()

@@ -1,5 +1,6 @@
 import MartletBytes
 import MartletConfiguration
+import MartletController
 import MartletKafkaProtocol
 import MartletLogging
 import MartletMetadata
@@ -201,6 +202,13 @@ extension BrokerShard: PartitionEvents {
     }
 
     package func leave(_ partitions: [TopicIDPartition]) { controllerChannel.leaveInSyncReplicas(partitions) }
+
+    package func giveUpEligibility(for partition: TopicIDPartition, in leaderEpoch: LeaderEpoch) {
+        controllerChannel.decide { [node = view.nodeID] controller, _ in
+            controller.giveUpEligibility(of: node, for: partition, in: leaderEpoch)
+        } completion: { _ in
+        }
+    }
 
     package func appended(
         _ token: AcknowledgementToken, outcome: ProducedPartition, topicID: UUID, expectsResponse: Bool

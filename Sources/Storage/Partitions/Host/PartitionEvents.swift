@@ -25,6 +25,8 @@ public protocol PartitionEvents: AnyObject {
     func propose(_ changes: [InSyncProposal])
     /// The disk of these partitions cannot be used: other brokers are to take over. Called repeatedly until they have.
     func leave(_ partitions: [TopicIDPartition])
+    /// A follower is about to remove committed records, and must not be elected then. Called repeatedly until the metadata says so.
+    func giveUpEligibility(for partition: TopicIDPartition, in leaderEpoch: LeaderEpoch)
     /// A connection of this shard has to wait for a disk or for followers, or may go on. Each wait has its own end, and they may
     /// overlap.
     func setWaiting(_ isWaiting: Bool, session: UInt64)

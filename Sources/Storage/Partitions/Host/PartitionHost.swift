@@ -51,6 +51,9 @@ public final class PartitionHost {
         resources.host.foundDamage = { [unowned self] in events?.foundDamage(in: $0) }
         resources.host.repairChanged = { [unowned self] in roles.repairChanged($0) }
         resources.host.leaveInSyncReplicas = { [unowned self] in events?.leave([$0.key]) }
+        resources.host.giveUpEligibility = { [unowned self] in
+            events?.giveUpEligibility(for: $0.key, in: $0.replica.leaderEpoch)
+        }
         resources.host.directoryFailed = { [unowned self] directory, error in
             resources.disk.fail(directory, with: error)
             peers.sendToOthers { $0.resources.disk.fail(directory, with: error) }

@@ -52,11 +52,7 @@ public final class ReplicaRoles {
         if hosted.status.isRecovering { assignment.role = .none }
         recovering[hosted.key] = hosted.status.isRecovering ? hosted : nil
         let change = hosted.apply(assignment)
-        // A follower that has truncated committed records asks to leave the in-sync replicas. Metadata from before the
-        // controller has agreed still lists it, and must not make it count as complete again.
-        if !assignment.inSyncReplicas.contains(hosted.replica.node) {
-            hosted.status.isLeavingInSyncReplicas = false
-        } else if assignment.role != .none, !hosted.status.isLeavingInSyncReplicas {
+        if assignment.role != .none, assignment.inSyncReplicas.contains(hosted.replica.node) {
             hosted.status.hasBeenInSync = true
         }
         watchFollowers(of: hosted)

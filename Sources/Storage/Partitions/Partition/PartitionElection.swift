@@ -14,7 +14,7 @@ public struct PartitionElection {
     let hosted: HostedPartition
 
     /// Whether the replica has been in sync under a leader since its log was opened. Its disk cannot have been set
-    /// back since. A follower that must leave the in-sync replicas after a truncation counts only once it has rejoined.
+    /// back since. A follower that has truncated committed records counts only once it has rejoined.
     public var hasBeenInSync: Bool { hosted.status.hasBeenInSync }
 
     /// Whether an election has found that this replica may have acknowledged records which the leader lacks.

@@ -163,7 +163,7 @@ public struct PartitionFollower {
     /// new leader's.
     ///
     /// - Parameter completion: receives whether the log ends at or before `offset` now; false where the partition was closed,
-    ///   or its log directory has failed.
+    ///   or its log directory has failed. It is also false while the cut would take committed records from a replica that may be elected.
     public func truncate(to offset: Int64, completion: @escaping (Bool) -> Void) {
         PartitionTruncation(hosted, .end(offset), resources, completion).begin()
     }

@@ -117,6 +117,8 @@ struct HostActions {
     var repairChanged: (HostedPartition) -> Void = { _ in }
     /// Asks the controller to remove this replica from the in-sync replicas.
     var leaveInSyncReplicas: (HostedPartition) -> Void = { _ in }
+    /// Asks the controller to remove this follower from the in-sync and the eligible replicas.
+    var giveUpEligibility: (HostedPartition) -> Void = { _ in }
     /// Gives a replica the role that the metadata has for it.
     var assignRole: (HostedPartition) -> Void = { _ in }
     /// Begins to move a partition to the log directory of a path.

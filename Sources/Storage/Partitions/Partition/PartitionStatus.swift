@@ -24,8 +24,6 @@ struct PartitionStatus {
     /// Whether the replica has been in sync under a leader since its log was opened. It is reset when a truncation removes
     /// committed records that the leader has.
     var hasBeenInSync = false
-    /// Whether such a truncation has happened, and the metadata still lists the replica as in sync.
-    var isLeavingInSyncReplicas = false
     var missedDeletions = MissedDeletions.State.unknown
     /// Whether an elected leader is truncating a damaged end. It has no role meanwhile.
     var isDroppingDamagedEnd = false

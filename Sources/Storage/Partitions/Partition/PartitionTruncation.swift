@@ -113,9 +113,10 @@ final class PartitionTruncation {
                 guard isPossible, log.isIdle, hosted.beginning.deletions.isEmpty,
                     hosted.replica.leaderEpoch == leaderEpoch
                 else { return begin() }
-                let sharedEnd = min(offset, hosted.replica.highWatermark)
-                if removedRecords == .keptIfCommitted, cut.end < sharedEnd {
-                    leaveInSyncReplicas(lacking: cut.end..<sharedEnd)
+                if removesRecordsOfLeader(cut, before: offset) {
+                    // The follower backs off, and then compares its log with the leader's again.
+                    guard !mayBeElected else { return giveUpEligibility() }
+                    noteMissing(cut.end..<offset)
                 }
                 if cut.end < log.localStartOffset { return restart(at: cut.end) }
                 truncate(at: cut)
@@ -123,21 +124,37 @@ final class PartitionTruncation {
         }
     }
 
-    /// Has a follower count as out of sync, since its cut also removes committed offsets that the leader has. Otherwise:
+    /// Whether a follower's cut also removes records that the leader has, and that may be committed. Its high watermark lags,
+    /// so damage above that counts too.
+    private func removesRecordsOfLeader(_ cut: LogCut, before offset: Int64) -> Bool {
+        guard removedRecords == .keptIfCommitted, case .follower = hosted.replica.role, cut.end < offset else {
+            return false
+        }
+        return cut.end < hosted.replica.highWatermark || log.corruptOffsets.contains { $0.overlaps(cut.end..<offset) }
+    }
+
+    private var mayBeElected: Bool {
+        guard let state = resources.image.topics[hosted.key] else { return false }
+        return (state.inSyncReplicas + state.eligibleLeaderReplicas).contains(hosted.replica.node)
+    }
+
+    /// Such a cut has to wait until the metadata no longer lets this replica lead. Otherwise:
     ///
     /// 1. An in-sync follower has damage at the offsets 32 to 95, and truncates an uncommitted batch at offset 96.
     /// 2. The log ends at offset 32, where its intact batches do. The follower is elected before it has fetched the rest.
     /// 3. The intact replicas truncate the committed records.
-    private func leaveInSyncReplicas(lacking offsets: Range<Int64>) {
+    private func giveUpEligibility() {
+        resources.host.giveUpEligibility(hosted)
+        completion(false)
+    }
+
+    private func noteMissing(_ offsets: Range<Int64>) {
         resources.log.warning(
             "a truncation also removes committed records that the leader has: this replica fetches them again",
             metadata: metadata(offsets))
         // The leader may have compacted these offsets, which `MissedDeletions` has to notice.
         hosted.status.hasBeenInSync = false
         hosted.status.missedDeletions = .unknown
-        let inSyncReplicas = resources.image.topics[hosted.key]?.inSyncReplicas ?? []
-        hosted.status.isLeavingInSyncReplicas = inSyncReplicas.contains(hosted.replica.node)
-        resources.host.leaveInSyncReplicas(hosted)
     }
 
     private func truncate(at cut: LogCut) {

@@ -22,12 +22,16 @@ import Testing
         #expect(isFilled)
     }
 
-    private func elect(_ leader: NodeID, startOffset: Int64 = 0, doubted: [NodeID] = [], inSyncFollowers: [NodeID] = [])
+    private func elect(
+        _ leader: NodeID, startOffset: Int64 = 0, doubted: [NodeID] = [], inSyncFollowers: [NodeID] = [],
+        eligible: [NodeID] = []
+    )
         throws
     {
         var state = PartitionState(
             replicas: [2, 1], directories: [.zero, .zero], inSyncReplicas: [leader] + inSyncFollowers, leader: leader,
             leaderEpoch: 2)
+        state.eligibleLeaderReplicas = eligible
         state.election = ElectionResult(
             kind: .clean, leaderEpoch: 2, startOffset: startOffset, doubtedReplicas: doubted)
         let registration = BrokerRegistrationRecord(
@@ -68,28 +72,39 @@ import Testing
         #expect(try cutFileCount() == (isDoubted ? 2 : 0))
     }
 
-    @Test(arguments: [10..<12, 10..<20] as [Range<Int64>])
-    func aFollowerLeavesTheInSyncReplicasIfItsCutFallsIntoCommittedDamage(damage: Range<Int64>) throws {
-        try elect(2, inSyncFollowers: [1])
-        let outcome: (hasLeft: Bool, end: Int64, hasBeenInSync: Bool) = try host.wait { hosted, reply in
-            var hasLeft = false
-            hosted.resources.host.leaveInSyncReplicas = { _ in hasLeft = true }
-            hosted.follower.leaderAdvanced(highWatermark: 20, logStartOffset: 0)
-            hosted.runQuery(hosted.log.markDamaged([damage])) { _ in
-                hosted.follower.truncate(to: 20) { _ in
-                    // Metadata arrives that still lists the follower as in sync.
-                    hosted.resources.host.assignRole(hosted)
-                    reply((hasLeft, hosted.log.logEndOffset, hosted.status.hasBeenInSync))
-                }
+    /// Has the follower truncate its log at offset 20.
+    private func attemptTruncation() throws -> (hasAsked: Bool, isCut: Bool, end: Int64, hasBeenInSync: Bool) {
+        try host.wait { hosted, reply in
+            var hasAsked = false
+            hosted.resources.host.giveUpEligibility = { _ in hasAsked = true }
+            hosted.follower.truncate(to: 20) { isCut in
+                reply((hasAsked, isCut, hosted.log.logEndOffset, hosted.status.hasBeenInSync))
             }
         }
-        let reachesCut = damage.upperBound == 20
-        #expect(outcome.end == (reachesCut ? 10 : 20))
-        #expect(outcome.hasLeft == reachesCut)
-        #expect(outcome.hasBeenInSync == !reachesCut)
+    }
 
-        // The follower is removed from the in-sync replicas, and joins them again.
+    private func follow(withDamage damage: Range<Int64>, highWatermark: Int64) throws {
+        try elect(2, inSyncFollowers: [1])
+        let _: Bool = try host.wait { hosted, reply in
+            hosted.follower.leaderAdvanced(highWatermark: highWatermark, logStartOffset: 0)
+            hosted.runQuery(hosted.log.markDamaged([damage])) { _ in reply(true) }
+        }
+    }
+
+    @Test func aFollowerStaysInSyncIfItsCutLeavesTheDamage() throws {
+        try follow(withDamage: 10..<12, highWatermark: 20)
+        #expect(try attemptTruncation() == (hasAsked: false, isCut: true, end: 20, hasBeenInSync: true))
+    }
+
+    @Test(arguments: [5, 20] as [Int64])
+    func aCutIntoDamageWaitsUntilTheFollowerCannotBeElected(highWatermark: Int64) throws {
+        try follow(withDamage: 10..<20, highWatermark: highWatermark)
+        #expect(try attemptTruncation() == (hasAsked: true, isCut: false, end: 30, hasBeenInSync: true))
+        try elect(2, eligible: [1])
+        #expect(try attemptTruncation() == (hasAsked: true, isCut: false, end: 30, hasBeenInSync: true))
         try elect(2)
+        #expect(try attemptTruncation() == (hasAsked: false, isCut: true, end: 10, hasBeenInSync: false))
+
         try elect(2, inSyncFollowers: [1])
         let hasRejoined: Bool = try host.wait { hosted, reply in reply(hosted.status.hasBeenInSync) }
         #expect(hasRejoined)
