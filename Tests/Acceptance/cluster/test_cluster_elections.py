@@ -44,6 +44,8 @@ def stop_and_set_back(cluster, undone):
     cluster.heal()
     undone()
     assert [broker.stop() for broker in reversed(cluster.brokers)] == [0, 0, 0]
+    # Only the logs are to show it, as for a snapshot of the last seconds. A slow test would leave a newer mark in etcd.
+    shutil.copy(first.data / "broker-incarnations", cluster.directory / "snapshot")
     set_back(first, snapshot=cluster.directory / "snapshot")
 
 

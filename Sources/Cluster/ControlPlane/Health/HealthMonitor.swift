@@ -17,6 +17,8 @@ final class HealthMonitor {
     /// For how long the broker stays alert after the last reason.
     private static let alertPeriod = Interval.seconds(1)
 
+    /// Runs after a time in which the broker has written records.
+    var onWrites: () -> Void = {}
     private let context: BrokerContext
     private let loop: EventLoop
     private let peers: FailureDetector
@@ -60,7 +62,9 @@ final class HealthMonitor {
 
     private func poll() {
         assess()
-        if hasReasonForAlert() { alertUntil = loop.now + HealthMonitor.alertPeriod }
+        let hasWritten = health.takeWriteActivity()
+        if hasWritten { onWrites() }
+        if hasWritten || hasReasonForAlert() { alertUntil = loop.now + HealthMonitor.alertPeriod }
         let isAlert = loop.now < alertUntil
         disks.look(probesAll: isAlert, peers: peers.observations)
         peers.poll()
@@ -70,11 +74,10 @@ final class HealthMonitor {
     }
 
     private func hasReasonForAlert() -> Bool {
-        let hasWritten = health.takeWriteActivity()
         let own = HealthReport(health.report(of: context.nodeID, at: loop.now))
         let isPeerSuspicious = peers.observations.contains { $0.silence > .zero || $0.report?.isSuspicious == true }
         let hasOverdueWork = health.probes.contains { $0.progress.hasOverdueWork }
-        return hasWritten || hasOverdueWork || own.isSuspicious || isPeerSuspicious || image().automaticDemotion != nil
+        return hasOverdueWork || own.isSuspicious || isPeerSuspicious || image().automaticDemotion != nil
     }
 
     private var ownMeasurements: SymptomDetector.OwnMeasurements {

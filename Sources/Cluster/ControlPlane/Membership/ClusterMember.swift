@@ -22,6 +22,7 @@ final class ClusterMember {
     private let neighbours: FailureDetector
     private let care: ClusterMaintenance
     private let healthMonitor: HealthMonitor
+    private let writeMarker: WriteMarker
     /// nil for a simulated etcd, which has no members.
     private let etcdMonitor: EtcdMonitor?
     /// When etcd last responded; nil before and after the broker's membership.
@@ -58,7 +59,8 @@ final class ClusterMember {
         }
         membership = Membership(
             context: context, loop: loop, etcd: etcd, keys: keys, lease: lease, controllerEvents: controllerEvents,
-            kept: kept)
+            markKey: WriteMark.key(of: context.nodeID, under: store.prefix), kept: kept)
+        writeMarker = WriteMarker(context: context, loop: loop, store: store)
         let care = ClusterMaintenance(
             context: context, loop: loop, etcd: etcd, keys: keys, controllerEvents: controllerEvents
         ) { [unowned store] in
@@ -73,6 +75,7 @@ final class ClusterMember {
         healthMonitor = HealthMonitor(
             context: context, loop: loop, peers: neighbours, disks: disks, controllerEvents: controllerEvents,
             image: { [unowned store] in store.follower.image })
+        healthMonitor.onWrites = writeMarker.noteWrites
         care.reachesAll = { [unowned neighbours] in neighbours.reachesAll }
         store.onStop = { problem in
             // As long as this broker kept its lease, no other broker would lead its partitions.
@@ -106,6 +109,7 @@ final class ClusterMember {
         neighbours.update(image)
         care.start()
         healthMonitor.start()
+        writeMarker.start()
         store.fence?.watch(
             ownEpoch: { [store] in store.follower.image.position.controllerEpoch }, onFenced: context.status.fail)
     }
@@ -161,6 +165,7 @@ final class ClusterMember {
     func beginLeaving(completion: @escaping () -> Void) {
         care.end()
         healthMonitor.end()
+        writeMarker.end()
         store.fence?.end()
         store.metadataLog.hurry()
         // The time that the leaders take to drain does not count.
@@ -185,6 +190,7 @@ final class ClusterMember {
     func dissolve() {
         care.end()
         healthMonitor.end()
+        writeMarker.end()
         store.fence?.end()
         neighbours.close()
         membership.dissolve()

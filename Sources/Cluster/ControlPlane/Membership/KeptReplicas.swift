@@ -15,6 +15,10 @@ struct KeptReplicas: Sendable {
     var synced: [UUID] = []
     /// The partitions that may lack records all the same.
     var lost: Set<TopicPartition> = []
+    /// The run that the metadata knows.
+    private(set) var registered: UUID?
+    /// The marks that the registered run has left, by the ids of their log directories.
+    private(set) var marks: [UUID: WriteMark] = [:]
 
     /// The line of a run that does not sync before each acknowledgement, unless a topic demands it.
     private static let unsyncedLine = "unsynced-by-default"
@@ -32,10 +36,11 @@ struct KeptReplicas: Sendable {
         _ directories: [BrokerDirectory], registered: UUID?, incarnationID: UUID, missing: Set<TopicPartition> = [],
         unsynced: UnsyncedReplicas, _ fileSystem: any FileSystem
     ) throws(FileError) -> KeptReplicas {
-        var kept = KeptReplicas(lost: missing)
+        var kept = KeptReplicas(lost: missing, registered: registered)
         for directory in directories {
-            let path = "\(directory.path)/broker-incarnations"
-            let (known, lost, syncedByDefault) = try read(path, fileSystem)
+            let path = path(in: directory)
+            let (known, lost, syncedByDefault, marks) = try read(path, fileSystem)
+            kept.marks[directory.id] = marks.first { $0.incarnationID == registered }
             // The last start created empty logs in place of the missing ones, and ended before it could report that to
             // the cluster.
             if known.last != registered { kept.lost.formUnion(lost) }
@@ -51,6 +56,7 @@ struct KeptReplicas: Sendable {
             // If this start ends before it is registered, the next one still has to find the registered run.
             let next = (isKept ? registered.map { [$0] } ?? [] : []) + [incarnationID]
             var text = (next.map { "\($0)\n" } + kept.lost.map { "\($0.topic) \($0.partition)\n" }).joined()
+            if let mark = kept.marks[directory.id] { text += "\(mark.text)\n" }
             if !unsynced.syncsByDefault { text += "\(unsyncedLine)\n" }
             if try fileSystem.replaceUnlessDiskFull(path, with: CheckedText.encode(text), sync: true) {
                 try fileSystem.syncDirectory(directory.path)
@@ -59,6 +65,37 @@ struct KeptReplicas: Sendable {
             }
         }
         return kept
+    }
+
+    private static func path(in directory: BrokerDirectory) -> String { "\(directory.path)/broker-incarnations" }
+
+    /// Replaces the mark of the present run in a directory that it has claimed. For the blocking pool.
+    ///
+    /// - Returns: whether the mark is durable.
+    static func store(
+        _ mark: WriteMark, in directory: BrokerDirectory, _ fileSystem: any FileSystem
+    ) throws(FileError) -> Bool {
+        let path = path(in: directory)
+        let others = try lines(of: path, fileSystem).filter { WriteMark($0) == nil }
+        guard others.contains(where: { UUID(String($0)) == mark.incarnationID }) else { return false }
+        let text = others.map { "\($0)\n" }.joined() + "\(mark.text)\n"
+        guard try fileSystem.replaceUnlessDiskFull(path, with: CheckedText.encode(text), sync: true) else {
+            return false
+        }
+        try fileSystem.syncDirectory(directory.path)
+        return true
+    }
+
+    /// Gives up the directories that were set back to an earlier moment of the registered run.
+    ///
+    /// - Parameter published: the broker's mark in etcd.
+    /// - Returns: the ids of these directories.
+    mutating func removeDirectories(setBackFrom published: WriteMark) -> [UUID] {
+        guard published.incarnationID == registered else { return [] }
+        let setBack = published.directoriesSetBack(given: marks).filter((complete + synced).contains)
+        complete.removeAll(where: setBack.contains)
+        synced.removeAll(where: setBack.contains)
+        return setBack
     }
 
     /// Writes into the block that the file has already, so that a broker with a full disk starts. If even that finds no space, or is
@@ -121,18 +158,22 @@ struct KeptReplicas: Sendable {
         return unknown
     }
 
+    /// Empty for a file that is missing or damaged.
+    private static func lines(of path: String, _ fileSystem: any FileSystem) throws(FileError) -> [Substring] {
+        guard let bytes = try fileSystem.readAll(path), let text = CheckedText.decode(bytes) else { return [] }
+        return String(decoding: text, as: UTF8.self).split(separator: "\n")
+    }
+
     private static func read(
         _ path: String, _ fileSystem: any FileSystem
-    ) throws(FileError) -> (runs: [UUID], lost: [TopicPartition], syncedByDefault: Bool) {
-        guard let bytes = try fileSystem.readAll(path), let text = CheckedText.decode(bytes) else {
-            return ([], [], true)
-        }
-        let lines = String(decoding: text, as: UTF8.self).split(separator: "\n")
+    ) throws(FileError) -> (runs: [UUID], lost: [TopicPartition], syncedByDefault: Bool, marks: [WriteMark]) {
+        let lines = try lines(of: path, fileSystem)
         let lost = lines.compactMap { (line: Substring) -> TopicPartition? in
             let words: [Substring] = line.split(separator: " ")
             guard words.count == 2, let partition = Int32(words[1]) else { return nil }
             return TopicPartition(topic: String(words[0]), partition: partition)
         }
-        return (lines.compactMap { UUID(String($0)) }, lost, !lines.contains { $0 == unsyncedLine })
+        let runs = lines.compactMap { UUID(String($0)) }
+        return (runs, lost, !lines.contains { $0 == unsyncedLine }, lines.compactMap { WriteMark($0) })
     }
 }

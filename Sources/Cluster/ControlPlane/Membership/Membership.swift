@@ -33,7 +33,8 @@ final class Membership {
     private let keys: LivenessKeys
     private let controllerEvents: ControllerEventManager
     private let lease: OwnLease
-    private let kept: KeptReplicas
+    private let markKey: String
+    private var kept: KeptReplicas
     private let log = Logger(label: "cluster")
     private var state = State.outside
     private var endpoints: [BrokerEndpoint] = []
@@ -49,10 +50,12 @@ final class Membership {
 
     var isServing: Bool { state == .serving }
 
-    /// - Parameter kept: what the log directories still have of the last run.
+    /// - Parameters:
+    ///   - markKey: the key of this broker's `WriteMark`.
+    ///   - kept: what the log directories still have of the last run.
     init(
         context: BrokerContext, loop: EventLoop, etcd: any EtcdClient, keys: LivenessKeys, lease: OwnLease,
-        controllerEvents: ControllerEventManager, kept: KeptReplicas
+        controllerEvents: ControllerEventManager, markKey: String, kept: KeptReplicas
     ) {
         self.context = context
         self.loop = loop
@@ -60,6 +63,7 @@ final class Membership {
         self.keys = keys
         self.lease = lease
         self.controllerEvents = controllerEvents
+        self.markKey = markKey
         self.kept = kept
     }
 
@@ -96,12 +100,23 @@ final class Membership {
     }
 
     private func register() {
-        let own = EtcdTransaction([.read(EtcdKeys(keys.alive(context.nodeID)))])
+        let own = EtcdTransaction([.read(EtcdKeys(keys.alive(context.nodeID))), .read(EtcdKeys(markKey))])
         etcd.run(own) { [self] result in
             guard state == .joining else { return }
             guard case .success(let response) = result else { return again() }
+            if !hasServed, let mark = response.reads.dropFirst().first?.first { compareDirectories(with: mark) }
             let holder = response.reads.first?.first?.value
             register(isPreviousAlive: holder != nil && holder != Array(context.incarnationID.description.utf8))
+        }
+    }
+
+    private func compareDirectories(with published: EtcdValue) {
+        guard let mark = WriteMark(String(decoding: published.value, as: UTF8.self)) else { return }
+        let setBack = kept.removeDirectories(setBackFrom: mark)
+        for directory in context.directories where setBack.contains(directory.id) {
+            log.warning(
+                "a log directory was set back to an earlier time: its replicas have to catch up before they lead",
+                metadata: ["directory": "\(directory.path)"])
         }
     }
 

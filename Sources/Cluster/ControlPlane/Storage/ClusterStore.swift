@@ -16,6 +16,10 @@ final class ClusterStore {
     /// The prefix of the cluster's keys.
     let prefix: String
     let name: String
+    /// Whether the brokers may remove etcd's history.
+    let compactsHistory: Bool
+    /// The thread for the files of the metadata.
+    let jobs: PoolJobs
     /// Whether this start of the broker has founded the cluster.
     var isFounded = false
     let follower: MetadataFollower
@@ -39,6 +43,8 @@ final class ClusterStore {
         address = settings.store
         name = settings.address.name
         prefix = settings.address.prefix
+        compactsHistory = settings.compactsHistory
+        self.jobs = jobs
         fence = (etcd as? EtcdGateway).map { EtcdFence($0, settings: settings, loop: loop) }
         let notices = ClusterNotices(context.status, address: "\(settings.address.name)")
         self.notices = notices

@@ -3,6 +3,7 @@ import MartletBytes
 import MartletConfiguration
 import MartletEtcdModels
 import MartletFiles
+import MartletLogStorage
 import MartletMetadata
 import MartletRuntime
 import MartletSimulatedDisk
@@ -61,6 +62,24 @@ final class SimulatedCluster {
 
     /// The next start of a broker gets a copy of its disk.
     func copyDisk(_ id: Int) { disks[id] = disks[id]?.kill() }
+
+    /// The files that a broker has at this moment.
+    func snapshot(of id: Int) throws -> SimulatedFileSystem {
+        let disk = try #require(disks[id])
+        let snapshot = SimulatedFileSystem(seed: UInt64(id))
+        func copy(_ path: String) throws {
+            guard try disk.status(path)?.isDirectory == true else {
+                return try snapshot.replace(path, with: try disk.readAll(path) ?? [], sync: true)
+            }
+            try snapshot.createDirectory(path)
+            for name in try disk.list(path) { try copy("\(path)/\(name)") }
+        }
+        try copy("/data")
+        return snapshot
+    }
+
+    /// The next start of a broker gets this disk.
+    func setBack(_ id: Int, to snapshot: SimulatedFileSystem) { disks[id] = snapshot }
 
     /// - Returns: how many milliseconds it took.
     @discardableResult
