@@ -539,6 +539,8 @@ def test_a_restored_cluster_needs_no_download_and_becomes_independent(make_broke
     for first in range(0, 50, 10):
         produce(original, "events", numbers(first, first + 10))
         offload(original)
+    # Whatever the restored broker downloads or writes then stays on its disk.
+    call(original, "config", "set", "--topic", "events", "local.retention.bytes=-2")
     store = checkpoint(original)["store"]
     original.stop()
 
@@ -546,8 +548,7 @@ def test_a_restored_cluster_needs_no_download_and_becomes_independent(make_broke
     backup.restore(restored)
     await_recovery(restored.start())
     assert "the log goes on where the bucket ends topic=events partition=0 start=0 end=50" in restored.log_text()
-    # The empty batch for the skipped offsets may have left the disk already.
-    assert offset(restored, EARLIEST_LOCAL) in (50, offset(restored, LATEST))
+    assert offset(restored, EARLIEST_LOCAL) == 50
     produce(restored, "events", numbers(50, 60))
     assert values(restored, "events") == numbers(0, 60)
     wait_until(lambda: not list((backup.folder / store).glob("pins/*")))

@@ -10,14 +10,54 @@ struct ReplicaLog {
         let header: RecordBatchHeader
         let bytes: [UInt8]
 
-        /// Compaction has left only the header, or has noted when the batch's tombstones expire.
-        private var isRewritten: Bool { header.recordCount == 0 || header.attributes.hasDeleteHorizon }
-
-        /// Each replica compacts at its own time.
+        /// Each replica compacts at its own time. It may have only the header of a batch left. It also notes its own time for the
+        /// expiry of the batch's tombstones, and may have removed them already.
         func agrees(with other: Batch) -> Bool {
-            guard isRewritten || other.isRewritten else { return bytes == other.bytes }
-            return header.lastOffset == other.header.lastOffset
-                && header.partitionLeaderEpoch == other.header.partitionLeaderEpoch
+            if bytes == other.bytes { return true }
+            guard header.lastOffset == other.header.lastOffset,
+                header.partitionLeaderEpoch == other.header.partitionLeaderEpoch
+            else { return false }
+            if header.recordCount == 0 || other.header.recordCount == 0 { return true }
+            guard header.attributes.hasDeleteHorizon || other.header.attributes.hasDeleteHorizon,
+                header.producerId == other.header.producerId, header.producerEpoch == other.header.producerEpoch,
+                header.baseSequence == other.header.baseSequence,
+                let own = try? records(), let others = try? other.records()
+            else { return false }
+            return Set(own.keys).union(others.keys).allSatisfy { offset in
+                guard let left = own[offset], let right = others[offset] else {
+                    return (own[offset] ?? others[offset])?.value == nil
+                }
+                return left == right
+            }
+        }
+
+        /// By their offsets within the batch.
+        private func records() throws -> [Int32: Record] {
+            let scratch = CodecScratch()
+            defer { extendLifetime(scratch) }
+            return try bytes.withUnsafeBytes { bytes in
+                let stored = try RecordBatchView(bytes).storedRecords
+                let plain = try scratch.decompress(stored, header.attributes.compression ?? .none, limit: 64 << 20)
+                var views = RecordIterator(plain, count: header.recordCount)
+                var records: [Int32: Record] = [:]
+                while let view = try views.next() { records[view.offsetDelta] = Record(view, in: header) }
+                return records
+            }
+        }
+    }
+
+    private struct Record: Equatable {
+        let timestamp: Int64
+        let key: [UInt8]?
+        let value: [UInt8]?
+        /// Each key is followed by its value.
+        let headers: [[UInt8]?]
+
+        init(_ view: RecordView, in header: RecordBatchHeader) {
+            timestamp = header.baseTimestamp &+ view.timestampDelta
+            key = view.key.map { Array($0) }
+            value = view.value.map { Array($0) }
+            headers = view.headers.flatMap { [Array($0.key), $0.value.map { Array($0) }] }
         }
     }
 
