@@ -72,6 +72,8 @@ final class MirrorFetcher {
     /// The source brokers with a fetch in flight.
     private var busyBrokers: Set<Int32> = []
     private var unstoredBytes = 0
+    /// The room on the disk that has last taken or stored records of this fetcher.
+    private var diskRoom: DiskRoom?
     private var throttledUntil = MonotonicTime(nanoseconds: 0)
     private var isStepScheduled = false
     private var wakeTimer: DeadlineToken?
@@ -91,6 +93,11 @@ final class MirrorFetcher {
 
     private var loop: EventLoop { environment.writer.loop }
     private var checkpoints: MirrorCheckpoints { environment.checkpoints }
+
+    /// Like a follower, it waits for a full backlog only until its own records are stored.
+    private var isWaitingForDisk: Bool {
+        unstoredBytes >= Self.unstoredLimit || unstoredBytes > 0 && diskRoom?.isFull == true
+    }
 
     private func position(of partition: MirroredPartition) -> PartitionMirror.Position {
         let log = partition.hosted.log
@@ -132,7 +139,7 @@ final class MirrorFetcher {
         if !resting.isEmpty { awakePartitions.removeAll { $0.watch != nil } }
 
         if !plan.needingBounds.isEmpty { requestBounds(of: plan.needingBounds) }
-        if !isThrottled, unstoredBytes < Self.unstoredLimit {
+        if !isThrottled, !isWaitingForDisk {
             for (broker, fetches) in plan.fetchesByBroker {
                 send(fetches, to: broker, isOtherPartitionWaiting: plan.brokersAwaitingVerifier.contains(broker))
             }
@@ -353,9 +360,10 @@ final class MirrorFetcher {
 
     /// Under a rate limit, a response holds what is allowed in a tenth of a second.
     private var maximumResponseBytes: Int32 {
-        guard let bytesPerSecond else { return Int32(Self.responseBytes) }
+        let limit = min(Self.responseBytes, Int64(diskRoom?.limit ?? .max))
+        guard let bytesPerSecond else { return Int32(limit) }
         let allowed = max(bytesPerSecond / 10, 1)
-        return Int32(min(allowed, Self.responseBytes))
+        return Int32(min(allowed, limit))
     }
 
     /// Lets other partitions come first in the next request, so that a busy one cannot starve them. A request has the
@@ -447,6 +455,7 @@ final class MirrorFetcher {
                 try mirrorAppender.append(records) { bytes, newestTimestamp in
                     trackAppend(bytes: bytes, newestTimestamp: newestTimestamp, to: partition)
                 }
+                diskRoom = mirrorAppender.diskRoom
                 partition.clearFailures()
             case .begin(let offset):
                 partition.isChanging = true
@@ -485,9 +494,9 @@ final class MirrorFetcher {
         partition.progress.copiedBytes += Int64(bytes)
         partition.progress.newestTimestamp = newestTimestamp
         let stored = environment.writer.token { [self] outcome in
-            let wasWaitingForDisk = unstoredBytes >= Self.unstoredLimit
-            if wasWaitingForDisk { scheduleStep() }
+            if isWaitingForDisk { scheduleStep() }
             unstoredBytes -= bytes
+            diskRoom = partition.hosted.mirrorAppender.diskRoom
             if case .failed(let failure) = outcome, partition.isMirroring {
                 checkpoints.retryLater(partition, reason: "this cluster takes no records: \(failure.errorCode)")
             }

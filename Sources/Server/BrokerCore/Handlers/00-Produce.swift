@@ -37,6 +37,10 @@ enum ProduceHandler {
 
     static func handle(_ context: RequestContext) throws {
         let session = context.session
+        if context.shard.partitions.requestGate.holds(bytes: context.request.body.count) {
+            waitAtGate(context)
+            return
+        }
         if let postponed = session.postponedProduce {
             postponed.resume(context)
             return
@@ -54,6 +58,15 @@ enum ProduceHandler {
         let result = append(pending, context: context, prepared: { _, _ in nil })
         respond(to: pending, quotaBytes: session.usage.requestBytes, on: session)
         if result == .staleConnection { session.close(staleConnectionReason) }
+    }
+
+    /// Leaves the request in its connection, and has it served again when the disks have room.
+    @inline(never)
+    private static func waitAtGate(_ context: RequestContext) {
+        let session = context.session
+        let resume = session.postpone()
+        context.shard.partitions.requestGate.wait(
+            session: session.identity.number, bytes: context.request.body.count, resume: resume)
     }
 
     // MARK: Parsing

@@ -32,6 +32,8 @@ struct ProducerQueue {
     private var clock = 0
     /// The bytes that producers may add although there is no room.
     private var credit = 0
+    /// The bytes of all that wait.
+    private(set) var bytes = 0
 
     var isEmpty: Bool { waiters.isEmpty }
 
@@ -39,6 +41,7 @@ struct ProducerQueue {
     mutating func add(_ producer: ProducerConnection, bytes: Int) -> Bool {
         let isNew = waiters[producer] == nil
         waiters[producer, default: Waiter(arrival: clock)].bytes += bytes
+        self.bytes += bytes
         return isNew
     }
 
@@ -60,6 +63,7 @@ struct ProducerQueue {
             room -= waiter.bytes
             clock = max(clock, waiter.due)
             waiters[producer] = nil
+            bytes -= waiter.bytes
             admitted.append(producer)
         }
         if isEmpty { credit = min(credit, 0) }

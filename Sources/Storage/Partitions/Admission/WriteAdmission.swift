@@ -7,7 +7,8 @@ import MartletRuntime
 /// Slows the producers of one shard's partitions to the pace of the disks and of the followers.
 ///
 /// No batch is refused. If one finds its `DiskBacklog` or its `ReplicationWindow` full, it is appended, and its connection is not read
-/// until there is room. So a limit is exceeded by what each connection has delivered before it heard of that.
+/// until there is room. So a limit is exceeded by what each connection has delivered before it heard of that. The `RequestGate`
+/// bounds the sum of these excesses.
 final class WriteAdmission {
     private struct Directory {
         let progress: DiskProgress
@@ -18,6 +19,23 @@ final class WriteAdmission {
         /// Producers that were just let go need a moment to fill the room that they got.
         var nextAdmission = MonotonicTime.distantPast
         var hasOverdueWork = false
+        /// Since when the backlog has waited for its next sync; nil while it is empty.
+        var waitingSince: MonotonicTime?
+        private(set) var isOverrun = false
+
+        init(progress: DiskProgress, now: MonotonicTime) {
+            self.progress = progress
+            backlog = DiskBacklog(now: now)
+        }
+
+        /// Tells all shards whether producers have overrun the backlog. Followers alone do not, or they could keep the
+        /// producers from their share.
+        mutating func updateOverrun() {
+            let isOverrunNow = producers.bytes >= backlog.limit && backlog.bytes >= 2 * backlog.limit
+            guard isOverrunNow != isOverrun else { return }
+            isOverrun = isOverrunNow
+            progress.setOverrun(isOverrun)
+        }
     }
 
     private static let admissionInterval = Interval.milliseconds(5)
@@ -35,9 +53,7 @@ final class WriteAdmission {
     init(loop: EventLoop, disk: DiskScheduler, environment: PartitionEnvironment) {
         self.loop = loop
         self.disk = disk
-        directories = environment.diskProgress.map {
-            Directory(progress: $0, backlog: DiskBacklog(now: loop.now))
-        }
+        directories = environment.diskProgress.map { Directory(progress: $0, now: loop.now) }
     }
 
     // MARK: Counting
@@ -86,6 +102,7 @@ final class WriteAdmission {
             directories[index].progress.noteSaturation(at: loop.now)
             let isNew = directories[index].producers.add(producer, bytes: bytes)
             if isNew { setWaiting(producer, true) }
+            directories[index].updateOverrun()
         }
         guard hosted.window.mayBeFull else { return }
         let isWindowFull = hosted.updateWindow(now: loop.now)
@@ -94,7 +111,7 @@ final class WriteAdmission {
         if isNew { setWaiting(producer, true) }
     }
 
-    /// The room for a follower that has just appended batches.
+    /// The room for a follower or a mirror that has just appended batches.
     func roomForFollower(in directory: DirectoryIndex) -> DiskRoom {
         let backlog = directories[directory.rawValue].backlog
         if backlog.isFull { directories[directory.rawValue].progress.noteSaturation(at: loop.now) }
@@ -108,6 +125,7 @@ final class WriteAdmission {
         for producer in directories[hosted.directory.rawValue].producers.admit(room: .max) {
             setWaiting(producer, false)
         }
+        directories[hosted.directory.rawValue].updateOverrun()
         hosted.window = ReplicationWindow()
         releasePaced(hosted.key)
     }
@@ -123,6 +141,9 @@ final class WriteAdmission {
             if let stored = directories[index].storedInTick.take() { countSync(of: stored, in: index) }
             if directories[index].hasOverdueWork { lookForOverdueWork(in: index) }
             if !directories[index].producers.isEmpty { admitProducers(in: index) }
+            if directories[index].isOverrun { directories[index].updateOverrun() }
+            let isEmpty = directories[index].backlog.bytes == 0
+            directories[index].waitingSince = isEmpty ? nil : directories[index].waitingSince ?? loop.now
         }
         guard !paced.isEmpty else { return }
         for (key, waiting) in paced {
@@ -134,7 +155,9 @@ final class WriteAdmission {
     private func countSync(of bytes: Int, in index: Int) {
         directories[index].backlog.stored(bytes, now: loop.now)
         directories[index].producers.stored(bytes)
-        directories[index].progress.noteSync(storedBytes: bytes, at: loop.now)
+        let duration = loop.now - (directories[index].waitingSince ?? loop.now)
+        directories[index].progress.noteSync(storedBytes: bytes, duration: duration, at: loop.now)
+        if bytes > 0 { directories[index].waitingSince = nil }
     }
 
     private func admitProducers(in index: Int) {
@@ -170,7 +193,7 @@ final class WriteAdmission {
     }
 }
 
-/// How much a follower may fetch for its disk.
+/// How much a follower or a mirror may fetch for its disk.
 public struct DiskRoom: Sendable {
     /// The most bytes that one response should have.
     public let limit: Int

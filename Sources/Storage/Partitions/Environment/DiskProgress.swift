@@ -8,8 +8,12 @@ public final class DiskProgress: Sendable {
     private static let saturationPeriod = DiskBacklog.period * 2
     /// How long a write or a sync may be overdue while other syncs of its directory end. After that it counts as a stall.
     private static let longestOverdue = Interval.seconds(30)
+    /// A sync of so many bytes measures the disk's rate. A smaller one measures its latency.
+    private static let bulkBytes = 128 << 10
 
     private let bytes = Atomic(0)
+    private let bulkNanoseconds = Atomic<Int64>(0)
+    private let overrunShards = Atomic(0)
     private let lastSync = Atomic(MonotonicTime.distantPast.nanoseconds)
     private let lastSaturation = Atomic(MonotonicTime.distantPast.nanoseconds)
     private let overdueSince = Atomic(MonotonicTime.distantFuture.nanoseconds)
@@ -18,6 +22,12 @@ public final class DiskProgress: Sendable {
 
     /// The bytes of records that have become durable since the start.
     public var storedBytes: Int { bytes.load(ordering: .relaxed) }
+
+    /// How long large syncs have taken since the start, summed over the shards.
+    public var bulkTime: Interval { .nanoseconds(bulkNanoseconds.load(ordering: .relaxed)) }
+
+    /// Whether producers have exceeded the limit of a shard's backlog by as much again.
+    var isOverrun: Bool { overrunShards.load(ordering: .relaxed) > 0 }
 
     /// Whether a write or a sync takes longer than the backlog explains.
     public var hasOverdueWork: Bool { time(of: overdueSince) < .distantFuture }
@@ -43,10 +53,16 @@ public final class DiskProgress: Sendable {
 
     // MARK: For the shards
 
-    func noteSync(storedBytes: Int, at now: MonotonicTime) {
+    func noteSync(storedBytes: Int, duration: Interval, at now: MonotonicTime) {
+        if storedBytes >= DiskProgress.bulkBytes {
+            bulkNanoseconds.wrappingAdd(duration.nanoseconds, ordering: .relaxed)
+        }
         bytes.wrappingAdd(storedBytes, ordering: .relaxed)
         lastSync.store(now.nanoseconds, ordering: .relaxed)
     }
+
+    /// The calls of each shard alternate, and begin with true.
+    func setOverrun(_ isOverrun: Bool) { overrunShards.wrappingAdd(isOverrun ? 1 : -1, ordering: .relaxed) }
 
     func noteSaturation(at now: MonotonicTime) { lastSaturation.store(now.nanoseconds, ordering: .relaxed) }
 

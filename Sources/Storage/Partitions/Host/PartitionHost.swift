@@ -22,6 +22,7 @@ public final class PartitionHost {
     let compactor: Compactor
     public internal(set) var series: TopicSeries
     public let roles: ReplicaRoles
+    public let requestGate: RequestGate
 
     /// - Parameters:
     ///   - peers: the hosts of all shards.
@@ -43,6 +44,7 @@ public final class PartitionHost {
         mover = PartitionMover(resources, topics, roster, opener, compactor)
         remover = PartitionRemover(resources, roster, mover, compactor)
         roles = ReplicaRoles(resources, topics)
+        requestGate = RequestGate(loop: loop, shard: peers.index, directories: environment.diskProgress)
         opener.opened = roles.assign
         resources.host.endCompaction = { [unowned self] in compactor.end($0.key, completion: $1) }
         resources.host.assignRole = { [unowned self] in roles.assign(to: $0) }

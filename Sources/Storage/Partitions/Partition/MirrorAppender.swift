@@ -31,6 +31,9 @@ public struct MirrorAppender {
     /// Why nothing can be appended now.
     public var obstacle: ErrorCode? { hosted.appender.refusal ?? (log.isTruncating ? .notLeaderOrFollower : nil) }
 
+    /// The room that the disk has for the mirror's next fetch.
+    public var diskRoom: DiskRoom { resources.admission.roomForFollower(in: hosted.directory) }
+
     /// Applies the metadata's end of the mirrored records; nil for a partition that was never mirrored.
     func apply(_ fence: MirrorWriteFence?) {
         if let fence { hosted.status.mirrorFence = fence }

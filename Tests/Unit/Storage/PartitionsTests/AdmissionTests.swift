@@ -40,6 +40,7 @@ import Testing
         #expect(queue.add(producer(9), bytes: 100) == false)
         #expect(queue.admit(room: 0) == [])
         #expect(queue.admit(room: megabyte) == [producer(9), producer(1)])
+        #expect(queue.bytes == 2 * megabyte)
         _ = queue.add(producer(1), bytes: megabyte)
         #expect(queue.admit(room: .max) == [producer(2), producer(3), producer(1)])
     }
@@ -75,7 +76,7 @@ import Testing
     @Test func aDiskStallsOnlyWhileNothingEnds() {
         let progress = DiskProgress()
         #expect(progress.stall(probeAge: .seconds(9), at: time(10_000)) == .seconds(9))
-        progress.noteSync(storedBytes: 1, at: time(9_500))
+        progress.noteSync(storedBytes: 1, duration: .zero, at: time(9_500))
         #expect(progress.stall(probeAge: .seconds(9), at: time(10_000)) == .milliseconds(500))
         progress.noteSaturation(at: time(9_600))
         #expect(progress.stall(probeAge: .seconds(9), at: time(10_000)) == .zero)
