@@ -3,16 +3,19 @@ public import MartletBytes
 public import MartletClocks
 public import MartletMetadata
 
-/// Decides from the accusations of all brokers which one is demoted, and when that ends. Each broker has its own instance.
+/// Decides from the accusations of all brokers which one steps aside, and for how long. Each broker has its own instance.
 ///
 /// * A broker that a majority of the active ones accuses is demoted at once.
 /// * A broken link has no majority. If it lasts, one of its ends is demoted, so that the remaining brokers all reach each other.
 /// * Only one broker is demoted at a time. It gives way to one that a majority accuses, but only once it seems to have recovered.
 /// * A demotion ends when the broker has had no symptom and no broken link for the demotion's wait. A relapse doubles that.
+/// * A broker that knows that its disk hangs needs only one witness. It also steps aside where no demotion is possible or allowed.
 public struct DemotionPolicy: Sendable {
     public enum Decision: Sendable, Equatable {
         case demote(NodeID, Demotion.Evidence)
         case endDemotion(NodeID)
+        /// This broker leaves the in-sync replicas of the partitions whose log directories hang, also below `Demotion.floor`.
+        case leaveInSyncReplicas
     }
 
     public struct Settings: Sendable {
@@ -66,6 +69,8 @@ public struct DemotionPolicy: Sendable {
     static let brokenLinkPeriod = Interval.seconds(1)
     /// A demoted broker that nobody has accused for this long may give way to another one.
     static let recoveryPeriod = Interval.seconds(5)
+    /// For how long a hang needs its witness. After a pause of the process, any disk seems to hang for a moment.
+    private static let confirmationPeriod = Interval.milliseconds(500)
 
     private let nodeID: NodeID
     private var testimonies: [Testimony] = []
@@ -73,6 +78,8 @@ public struct DemotionPolicy: Sendable {
     private var reporting: Set<NodeID> = []
     private var brokenSince: [Link: MonotonicTime] = [:]
     private var histories: [NodeID: History] = [:]
+    /// Since when this broker's disk has hung, and another broker has found it worse than its own.
+    private var hangWitnessedSince: MonotonicTime?
 
     public init(nodeID: NodeID) { self.nodeID = nodeID }
 
@@ -80,9 +87,12 @@ public struct DemotionPolicy: Sendable {
 
     /// Replaces what is known of the accusations.
     ///
-    /// - Parameter own: the accusations of this broker.
-    public mutating func observe(_ peers: [PeerObservation], own: [Accusation], image: ClusterImage, now: MonotonicTime)
-    {
+    /// - Parameters:
+    ///   - own: the accusations of this broker.
+    ///   - hasHangingDisk: whether one of its log directories has made no progress for `martlet.disk.timeout.ms`.
+    public mutating func observe(
+        _ peers: [PeerObservation], own: [Accusation], hasHangingDisk: Bool, image: ClusterImage, now: MonotonicTime
+    ) {
         var all = own.map { Testimony(witness: nodeID, accusation: $0) }
         for peer in peers {
             all += (peer.report?.accusations ?? []).map { Testimony(witness: peer.id, accusation: $0) }
@@ -93,6 +103,8 @@ public struct DemotionPolicy: Sendable {
         brokenSince = Dictionary(uniqueKeysWithValues: links.map { ($0, brokenSince[$0] ?? now) })
         histories = histories.filter { image.brokers[$0.key] != nil }
         if let (id, demotion) = image.automaticDemotion { updateHistory(of: id, demotion: demotion, now: now) }
+        let hasWitness = !witnesses(against: nodeID).isEmpty || peers.contains(where: \.withholdsReport)
+        hangWitnessedSince = hasHangingDisk && hasWitness ? hangWitnessedSince ?? now : nil
     }
 
     private mutating func updateHistory(of id: NodeID, demotion: Demotion, now: MonotonicTime) {
@@ -114,6 +126,9 @@ public struct DemotionPolicy: Sendable {
     ///
     /// - Parameter image: may be newer than that of the last observation, as when another broker has decided first.
     public func decision(in image: ClusterImage, settings: Settings, now: MonotonicTime) -> Decision? {
+        if let hangWitnessedSince, now - hangWitnessedSince >= DemotionPolicy.confirmationPeriod {
+            return .leaveInSyncReplicas
+        }
         guard image.formatLevel.hasDemotions, image.isActive(nodeID) else { return nil }
         guard let (demoted, demotion) = image.automaticDemotion else {
             guard settings.isEnabled, let sick = accusedByMajority(in: image) ?? endOfBrokenLink(in: image, now: now)

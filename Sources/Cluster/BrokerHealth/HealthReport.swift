@@ -26,17 +26,20 @@ public struct HealthReport: Sendable, Equatable {
     public var diskStall: Interval
     /// `ProbeHistory.syncTime`; nil if there were none lately.
     public var syncTime: Interval?
+    /// What the directory with that time has lately stored.
+    public var bytesPerSecond: Int
     public var accusations: [Accusation]
     /// The broker's wall clock; nil for a version that does not tell it.
     public var time: WallTime?
 
     public init(
         shardStall: Interval = .zero, diskStall: Interval = .zero, syncTime: Interval? = nil,
-        accusations: [Accusation] = []
+        bytesPerSecond: Int = 0, accusations: [Accusation] = []
     ) {
         self.shardStall = shardStall
         self.diskStall = diskStall
         self.syncTime = syncTime
+        self.bytesPerSecond = bytesPerSecond
         self.accusations = accusations
     }
 
@@ -64,4 +67,7 @@ public struct PeerObservation: Sendable {
         self.hasResponded = hasResponded
         self.report = report
     }
+
+    /// Whether it responds without a report, as when this broker lacks the permission to ask for one.
+    var withholdsReport: Bool { report == nil && hasResponded && silence < SymptomDetector.stallLimit }
 }

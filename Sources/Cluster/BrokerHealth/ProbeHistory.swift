@@ -6,13 +6,12 @@ public struct ProbeHistory: Sendable {
         let time: Interval
         let end: MonotonicTime
         let storedBytes: Int
+        let bulkTime: Interval
     }
 
     private static let length = 5
     private static let fewestForMedian = 3
-    private static let mebibyte = Double(1 << 20)
-    /// A disk has a load if it stores a MiB in this time, or sooner.
-    private static let mebibyteTimeOfLoad = Interval.seconds(1)
+    private static let mebibyte = 1 << 20
 
     private var probes: [Probe] = []
 
@@ -21,9 +20,10 @@ public struct ProbeHistory: Sendable {
     /// - Parameters:
     ///   - time: nil for a probe that has failed, after which nothing is known of the directory.
     ///   - storedBytes: the bytes of records that the directory has made durable since the broker's start.
-    public mutating func add(_ time: Interval?, storedBytes: Int, now: MonotonicTime) {
+    ///   - bulkTime: how long it has spent on large syncs since then.
+    public mutating func add(_ time: Interval?, storedBytes: Int, bulkTime: Interval, now: MonotonicTime) {
         guard let time else { return forget() }
-        probes.append(Probe(time: time, end: now, storedBytes: storedBytes))
+        probes.append(Probe(time: time, end: now, storedBytes: storedBytes, bulkTime: bulkTime))
         if probes.count > ProbeHistory.length { probes.removeFirst() }
     }
 
@@ -45,28 +45,17 @@ public struct ProbeHistory: Sendable {
     /// fastest disk too. Such a disk counts as no slower than the time in which it has lately stored one MiB.
     public func syncTime(isSaturated: Bool) -> Interval? {
         guard let median else { return nil }
-        guard isSaturated, let timeForMebibyte else { return median }
-        return min(median, timeForMebibyte)
+        guard isSaturated, load.bytesPerSecond > 0 else { return median }
+        return min(median, .microseconds(Int64(ProbeHistory.mebibyte * 1_000_000 / load.bytesPerSecond)))
     }
 
-    /// The time with which this broker compares the disks of others.
-    ///
-    /// A follower's disk has a shorter queue than its leader's, also if both are equally fast and never idle. So a disk whose probes
-    /// wait under a load counts as no faster than the time in which it has lately stored one MiB.
-    public var timeForComparison: Interval? {
-        guard let median else { return nil }
-        let areProbesWaiting = median * SymptomDetector.factor >= SymptomDetector.slowLimit
-        guard areProbesWaiting, let timeForMebibyte, timeForMebibyte <= ProbeHistory.mebibyteTimeOfLoad else {
-            return median
-        }
-        return max(median, timeForMebibyte)
-    }
-
-    /// nil if nothing was stored between the probes.
-    private var timeForMebibyte: Interval? {
-        guard let first = probes.first, let last = probes.last, last.storedBytes > first.storedBytes else { return nil }
-        let mebibytes = Double(last.storedBytes - first.storedBytes) / ProbeHistory.mebibyte
-        let nanoseconds = Double((last.end - first.end).nanoseconds) / mebibytes
-        return .nanoseconds(Int64(min(nanoseconds, 1e18)))
+    /// The load between the first probe and the last.
+    public var load: DiskLoad {
+        guard let first = probes.first, let last = probes.last else { return DiskLoad() }
+        let milliseconds = Int((last.end - first.end).milliseconds)
+        guard milliseconds > 0 else { return DiskLoad() }
+        return DiskLoad(
+            bytesPerSecond: (last.storedBytes - first.storedBytes) * 1_000 / milliseconds,
+            bulkShare: Double((last.bulkTime - first.bulkTime).milliseconds) / Double(milliseconds))
     }
 }

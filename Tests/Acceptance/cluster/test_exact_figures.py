@@ -18,8 +18,7 @@ def samples(brokers, family):
 
 
 def test_no_sum_leaves_out_a_partition(tmp_path):
-    # A demotion would move the coordinator.
-    settings = SETTINGS | {"offsets.topic.num.partitions": 1, "martlet.demotion.enable": "false"}
+    settings = SETTINGS | {"offsets.topic.num.partitions": 1}
     with clusters.Cluster(tmp_path, settings) as cluster:
         cluster.heal()
         api = Api(cluster.brokers[0])

@@ -12,8 +12,7 @@ RECORDS = 200
 
 
 def test_a_burst_is_slowed_down_and_moves_nothing(tmp_path, request):
-    # An overloaded machine can get a broker demoted. The simulation tests an overload with demotions.
-    cluster = Cluster(tmp_path, {"martlet.demotion.enable": "false", "martlet.shards": 3})
+    cluster = Cluster(tmp_path, {"martlet.shards": 3})
     request.node.brokers = cluster.brokers
     for broker in cluster.brokers:
         gray_failures.limit_disk(broker, 2_000_000)

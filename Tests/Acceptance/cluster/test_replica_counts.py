@@ -21,8 +21,7 @@ RECORDS = ("x" * 10_000 + "\n") * 500
 
 
 def with_defaults(directory, settings=None):
-    # A broker that an overloaded machine has got demoted would get no new replicas.
-    common = {"offsets.topic.num.partitions": 2, "martlet.shards": 2, "martlet.demotion.enable": "false"}
+    common = {"offsets.topic.num.partitions": 2, "martlet.shards": 2}
     cluster = Cluster(directory, common | (settings or {}))
     for broker in cluster.brokers:
         del broker.settings["default.replication.factor"], broker.settings["min.insync.replicas"]

@@ -18,9 +18,12 @@ final class DiskWatch {
     private var shards: [ShardContacts] = []
     /// One for each log directory.
     private var histories: [ProbeHistory]
-    private var policy = HangPolicy()
+    /// The directories of which a probe has ended, even with an error, since their probes last began.
+    private var probed: Set<Int> = []
     /// What the shards were told last.
     private var hanging = HangingDirectories()
+    /// Runs when the first probe of a directory has ended after a rest.
+    var onFirstProbe: () -> Void = {}
 
     init(context: BrokerContext, loop: EventLoop) {
         self.loop = loop
@@ -33,15 +36,20 @@ final class DiskWatch {
         self.shards = shards
         guard probes.count > 1 else { return }
         loop.repeat(every: DiskWatch.intervalAlone) { [weak self] in
-            if isAlone() { self?.look(probesAll: false, peers: []) }
+            if isAlone() { self?.look(probesAll: false) }
         }
     }
 
     /// - Parameter probesAll: if false, only directories with overdue work are probed.
-    func look(probesAll: Bool, peers: [PeerObservation]) {
-        judge(beside: peers)
+    func look(probesAll: Bool) {
+        findHangingDirectories()
         for (index, probe) in probes.enumerated() {
-            if probesAll || probe.progress.hasOverdueWork { begin(probeOf: index) } else { histories[index].forget() }
+            if probesAll || probe.progress.hasOverdueWork {
+                begin(probeOf: index)
+            } else {
+                histories[index].forget()
+                probed.remove(index)
+            }
         }
     }
 
@@ -51,16 +59,34 @@ final class DiskWatch {
         probe.begin(
             reply: loop.expect { [weak self] time in
                 guard let self else { return }
-                histories[index].add(time, storedBytes: probe.progress.storedBytes, now: loop.now)
+                histories[index].add(
+                    time, storedBytes: probe.progress.storedBytes, bulkTime: probe.progress.bulkTime, now: loop.now)
+                let isFirst = probed.insert(index).inserted
+                if isFirst { onFirstProbe() }
             })
     }
 
-    private func judge(beside peers: [PeerObservation]) {
-        let stalls = probes.map { $0.stall(at: loop.now) }
-        policy.observe(stall: stalls.max() ?? .zero, timeout: timeout, peers: peers, now: loop.now)
+    // MARK: Hanging directories
+
+    var hasHangingDirectory: Bool { !hanging.directories.isEmpty }
+    var doAllHang: Bool { hanging.directories.count == probes.count }
+
+    /// Has the shards give up the partitions of hanging directories, until none hangs any more.
+    func leaveHangingDirectories() {
+        var left = hanging
+        left.areLeftToOthers = true
+        publish(left)
+    }
+
+    private func findHangingDirectories() {
+        let indices = probes.indices.filter { probes[$0].stall(at: loop.now) >= timeout }
         var found = HangingDirectories()
-        found.directories = Set(stalls.indices.filter { stalls[$0] >= timeout }.map { DirectoryIndex($0) })
-        found.areLeftToOthers = policy.stepsAside
+        found.directories = Set(indices.map { DirectoryIndex($0) })
+        found.areLeftToOthers = hanging.areLeftToOthers && !indices.isEmpty
+        publish(found)
+    }
+
+    private func publish(_ found: HangingDirectories) {
         guard found != hanging else { return }
         hanging = found
         for shard in shards { shard.setHanging(found) }
@@ -69,15 +95,23 @@ final class DiskWatch {
     // MARK: Measurements
 
     /// What other brokers are told, for each log directory.
-    var syncTimes: [Interval?] {
-        zip(histories, probes).map { $0.syncTime(isSaturated: $1.progress.isSaturated(at: loop.now)) }
+    var measurements: [LocalHealth.DiskMeasurement] {
+        zip(histories, probes).map { history, probe in
+            LocalHealth.DiskMeasurement(
+                syncTime: history.syncTime(isSaturated: probe.progress.isSaturated(at: loop.now)),
+                bytesPerSecond: history.load.bytesPerSecond)
+        }
     }
 
-    /// What the disks of others are compared with; nil if there were no probes lately.
-    var timeForComparison: Interval? { histories.compactMap(\.timeForComparison).max() }
-
-    /// The longest of the last probes, including those that have not ended.
-    func longestProbe(at now: MonotonicTime) -> Interval {
-        (histories.map(\.longest) + probes.map { $0.stopwatch.elapsed(at: now) }).max() ?? .zero
+    /// What other brokers are compared with.
+    func ownMeasurements(threadDelay: Interval, at now: MonotonicTime) -> SymptomDetector.OwnMeasurements {
+        let probeTimes = histories.map(\.longest) + probes.map { $0.stopwatch.elapsed(at: now) }
+        let stall = probes.map { $0.stall(at: now) }.max()
+        let loads = histories.map(\.load)
+        let load = DiskLoad(
+            bytesPerSecond: loads.map(\.bytesPerSecond).max() ?? 0, bulkShare: loads.map(\.bulkShare).max() ?? 0)
+        return SymptomDetector.OwnMeasurements(
+            threadDelay: threadDelay, diskStall: probed.count == probes.count ? stall : nil,
+            longestProbe: probeTimes.max() ?? .zero, syncTime: histories.compactMap(\.median).max(), load: load)
     }
 }

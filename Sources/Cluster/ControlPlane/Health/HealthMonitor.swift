@@ -7,7 +7,7 @@ import MartletMetadata
 import MartletPartitions
 import MartletRuntime
 
-/// Polls the other brokers, probes this broker's disks, and has the decisions of the `DemotionPolicy` stored.
+/// Polls the other brokers, probes this broker's disks, and carries out the decisions of the `DemotionPolicy`.
 ///
 /// An idle broker polls once a second, and leaves its disks alone. It is *alert* while it writes records, while anything looks
 /// suspicious, and while a broker is demoted. Then it polls and probes five times a second.
@@ -16,6 +16,8 @@ final class HealthMonitor {
     private static let alertInterval = Interval.milliseconds(200)
     /// For how long the broker stays alert after the last reason.
     private static let alertPeriod = Interval.seconds(1)
+    /// How often a broker whose disks hang looks for partitions that still have it in sync.
+    private static let leaveInterval = Interval.seconds(1)
 
     /// Runs after a time in which the broker has written records.
     var onWrites: () -> Void = {}
@@ -31,6 +33,7 @@ final class HealthMonitor {
     private var nextPoll: (time: MonotonicTime, timer: DeadlineToken)?
     private var isAssessmentDue = false
     private var isProposing = false
+    private var nextLeave = MonotonicTime.distantPast
 
     private var health: LocalHealth { context.status.health }
 
@@ -48,6 +51,7 @@ final class HealthMonitor {
         self.image = image
         policy = DemotionPolicy(nodeID: context.nodeID)
         peers.onSuspiciousReport = { [weak self] in self?.assessSoon() }
+        disks.onFirstProbe = { [weak self] in self?.assessSoon() }
     }
 
     func start() { poll() }
@@ -66,7 +70,7 @@ final class HealthMonitor {
         if hasWritten { onWrites() }
         if hasWritten || hasReasonForAlert() { alertUntil = loop.now + HealthMonitor.alertPeriod }
         let isAlert = loop.now < alertUntil
-        disks.look(probesAll: isAlert, peers: peers.observations)
+        disks.look(probesAll: isAlert)
         peers.poll()
         let time = loop.now + (isAlert ? HealthMonitor.alertInterval : HealthMonitor.idleInterval)
         let timer = loop.schedule(at: time) { [weak self] in self?.poll() }
@@ -84,21 +88,22 @@ final class HealthMonitor {
         // The time of the tick would hide a pause of the process in the middle of it.
         let now = MonotonicTime.current()
         let lateness = nextPoll.map { now - $0.time } ?? .zero
-        return SymptomDetector.OwnMeasurements(
-            threadDelay: max(lateness, health.shardStall(at: now)), longestProbe: disks.longestProbe(at: now),
-            syncTime: disks.timeForComparison)
+        return disks.ownMeasurements(threadDelay: max(lateness, health.shardStall(at: now)), at: now)
     }
 
     // MARK: Decisions
 
-    /// Assesses once for all the responses of this tick.
+    /// Assesses once for all the responses of this tick. An idle broker polls at once, since it has to probe its disks first.
     private func assessSoon() {
         guard !isAssessmentDue else { return }
         isAssessmentDue = true
         loop.perform { [weak self] in
             guard let self else { return }
             isAssessmentDue = false
-            if nextPoll != nil { assess() }
+            guard let nextPoll else { return }
+            guard loop.now >= alertUntil else { return assess() }
+            loop.cancel(nextPoll.timer)
+            poll()
         }
     }
 
@@ -107,12 +112,32 @@ final class HealthMonitor {
         let observations = peers.observations
         health.referenceClock.update(with: observations.compactMap { $0.report?.time }, at: loop.now)
         let accusations = detector.examine(observations, own: ownMeasurements, now: loop.now)
-        policy.observe(observations, own: accusations, image: image, now: loop.now)
+        policy.observe(
+            observations, own: accusations, hasHangingDisk: disks.hasHangingDirectory, image: image, now: loop.now)
         health.assessment.set(
             LocalHealth.Assessment(
-                syncTimes: disks.syncTimes, accusations: accusations.map(\.message),
+                disks: disks.measurements, accusations: accusations.map(\.message),
                 demotion: image.brokers[context.nodeID]?.demotion, time: loop.now))
-        if !isProposing, decision(in: image) != nil { propose() }
+        switch decision(in: image) {
+        case .leaveInSyncReplicas?: leaveInSyncReplicas(of: image)
+        case .demote?, .endDemotion?: if !isProposing { propose() }
+        case nil: break
+        }
+    }
+
+    /// Only the shards know the directory of each partition. But if all directories hang, the shards may be blocked in writes.
+    private func leaveInSyncReplicas(of image: ClusterImage) {
+        disks.leaveHangingDirectories()
+        guard disks.doAllHang, loop.now >= nextLeave else { return }
+        nextLeave = loop.now + HealthMonitor.leaveInterval
+        var partitions: [TopicIDPartition] = []
+        for topic in image.topics.all {
+            for (index, state) in topic.partitions.enumerated() {
+                guard state.inSyncReplicas.count > 1, state.inSyncReplicas.contains(context.nodeID) else { continue }
+                partitions.append(TopicIDPartition(topicID: topic.id, partition: Int32(index)))
+            }
+        }
+        if !partitions.isEmpty { controllerEvents.leaveInSyncReplicas(partitions) }
     }
 
     /// The policy is asked again when it is this proposal's turn. Another broker may have decided meanwhile, or the symptom ended.
@@ -124,7 +149,7 @@ final class HealthMonitor {
                 case .demote(let id, let evidence)?:
                     controller.demoteBroker(id, evidence: evidence, now: loop.wallTime).records
                 case .endDemotion(let id)?: controller.endAutomaticDemotion(of: id).records
-                case nil: []
+                case .leaveInSyncReplicas?, nil: []
                 }
             return Decision(records: records) { [self] _ in isProposing = false }
         }

@@ -7,11 +7,12 @@ import MartletRuntime
 extension HealthReport {
     /// Leaves out symptoms that only a later version knows.
     init(_ message: DescribeQuorumResponse.BrokerHealth) {
-        let syncTimeMs = message.directories.map(\.syncTimeMs).filter { $0 >= 0 }.max()
+        let slowest = message.directories.filter { $0.syncTimeMs >= 0 }.max { $0.syncTimeMs < $1.syncTimeMs }
         self.init(
             shardStall: .milliseconds(message.shardStallMs),
             diskStall: .milliseconds(message.directories.map(\.stallMs).max() ?? 0),
-            syncTime: syncTimeMs.map { .milliseconds($0) }, accusations: message.accusations.compactMap(Accusation.init)
+            syncTime: slowest.map { .milliseconds($0.syncTimeMs) }, bytesPerSecond: Int(slowest?.bytesPerSecond ?? 0),
+            accusations: message.accusations.compactMap(Accusation.init)
         )
         if message.timestamp >= 0 { time = WallTime(timestamp: message.timestamp) }
     }

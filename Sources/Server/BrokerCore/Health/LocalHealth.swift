@@ -6,20 +6,32 @@ import Synchronization
 
 /// What a broker measures of itself. Any thread can read it without waiting for a shard or a disk.
 package final class LocalHealth: Sendable {
+    /// What the last probes say of a log directory.
+    package struct DiskMeasurement: Sendable {
+        /// The time of a sync; nil if there were no probes lately.
+        package let syncTime: Interval?
+        package let bytesPerSecond: Int
+
+        package init(syncTime: Interval?, bytesPerSecond: Int) {
+            self.syncTime = syncTime
+            self.bytesPerSecond = bytesPerSecond
+        }
+    }
+
     /// What the control plane adds to the measurements.
     package struct Assessment: Sendable {
-        /// The time of a sync, for each log directory; nil if there were no probes lately.
-        package let syncTimes: [Interval?]
+        /// One for each log directory.
+        package let disks: [DiskMeasurement]
         /// The symptoms that this broker sees in others.
         package let accusations: [DescribeQuorumResponse.Accusation]
         package let demotion: Demotion?
         package let time: MonotonicTime
 
         package init(
-            syncTimes: [Interval?], accusations: [DescribeQuorumResponse.Accusation], demotion: Demotion?,
+            disks: [DiskMeasurement], accusations: [DescribeQuorumResponse.Accusation], demotion: Demotion?,
             time: MonotonicTime
         ) {
-            self.syncTimes = syncTimes
+            self.disks = disks
             self.accusations = accusations
             self.demotion = demotion
             self.time = time
@@ -68,8 +80,9 @@ package final class LocalHealth: Sendable {
             return report
         }
         report.accusations = assessment.accusations
-        for (index, syncTime) in assessment.syncTimes.enumerated() {
-            report.directories[index].syncTimeMs = syncTime?.milliseconds ?? -1
+        for (index, disk) in assessment.disks.enumerated() {
+            report.directories[index].syncTimeMs = disk.syncTime?.milliseconds ?? -1
+            report.directories[index].bytesPerSecond = Int64(disk.bytesPerSecond)
         }
         return report
     }

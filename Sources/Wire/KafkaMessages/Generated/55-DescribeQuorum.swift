@@ -453,6 +453,7 @@ public struct DescribeQuorumResponse: KafkaResponse {
         public var path: String = ""
         public var stallMs: Int64 = 0
         public var syncTimeMs: Int64 = -1
+        public var bytesPerSecond: Int64 = 0
 
         public init() {}
 
@@ -460,24 +461,38 @@ public struct DescribeQuorumResponse: KafkaResponse {
             path: String = "",
             stallMs: Int64 = 0,
             syncTimeMs: Int64 = -1,
+            bytesPerSecond: Int64 = 0,
         ) {
             self.path = path
             self.stallMs = stallMs
             self.syncTimeMs = syncTimeMs
+            self.bytesPerSecond = bytesPerSecond
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             path = try cursor.string(compact: true)
             stallMs = try cursor.int64()
             syncTimeMs = try cursor.int64()
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 10000: bytesPerSecond = try field.int64()
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(path, compact: true)
             writer.write(stallMs)
             writer.write(syncTimeMs)
-            writer.writeUnsignedVarint(0)
+            let hasBytesPerSecond = bytesPerSecond != 0
+            writer.writeTagCount(hasBytesPerSecond)
+            if hasBytesPerSecond {
+                let start = writer.beginTaggedField(10000)
+                writer.write(bytesPerSecond)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { 18 }

@@ -12,6 +12,9 @@ private struct Observer {
     typealias Accusations = [NodeID: [NodeID]]
 
     var settings = DemotionPolicy.Settings(isEnabled: true, firstWait: 30_000)
+    var hasHangingDisk = false
+    /// Whether the last decision was to leave the in-sync replicas.
+    private(set) var leaves = false
     private var policy = DemotionPolicy(nodeID: 1)
     private var delta = ClusterDelta(base: .empty)
     private var now: MonotonicTime = 0
@@ -32,24 +35,29 @@ private struct Observer {
     }
 
     /// Observes the same accusations every 200 ms.
-    mutating func run(for duration: Interval, _ accusations: Accusations, symptom: Symptom = .unresponsive) throws {
+    mutating func run(
+        for duration: Interval, _ accusations: Accusations, symptom: Symptom = .unresponsive, silence: Interval = 0
+    ) throws {
         let reports = accusations.mapValues { accused in
             HealthReport(
                 accusations: accused.map { Accusation(broker: $0, epoch: 7, symptom: symptom, measurement: 800) })
         }
         let peers = delta.image.brokers.keys.filter { $0 != 1 }.map {
-            PeerObservation(id: $0, epoch: 7, silence: 0, hasResponded: true, report: reports[$0])
+            PeerObservation(id: $0, epoch: 7, silence: silence, hasResponded: true, report: reports[$0])
         }
         let end = now + duration
         while now < end {
             now = now + 200
-            policy.observe(peers, own: reports[1]?.accusations ?? [], image: delta.image, now: now)
+            policy.observe(
+                peers, own: reports[1]?.accusations ?? [], hasHangingDisk: hasHangingDisk, image: delta.image, now: now)
             try decide()
         }
     }
 
     private mutating func decide() throws {
-        guard let decision = policy.decision(in: delta.image, settings: settings, now: now) else { return }
+        let decision = policy.decision(in: delta.image, settings: settings, now: now)
+        leaves = decision == .leaveInSyncReplicas
+        guard let decision, !leaves else { return }
         if let demoted { try store(.demotion(DemotionRecord(brokerId: demoted, demotion: nil))) }
         guard case .demote(let id, let evidence) = decision else { return }
         let demotion = Demotion(time: WallTime(timestamp: now.nanoseconds), evidence: evidence)
@@ -141,6 +149,34 @@ private struct Observer {
         try observer.run(for: 200, [1: [], 2: [1], 3: [1]])
         try observer.run(for: 60_000, [1: [2], 3: [2]])
         #expect(observer.demoted == 1)
+    }
+
+    @Test(arguments: [(2, true), (3, false)] as [(Int32, Bool)])
+    func aBrokerWhoseDiskHangsNeedsOneWitness(brokers: Int32, isEnabled: Bool) throws {
+        var observer = try Observer(brokers: brokers)
+        observer.settings.isEnabled = isEnabled
+        let accused: Observer.Accusations = [1: [], 2: [1], 3: []]
+        try observer.run(for: 9_000, accused, symptom: .stalledDisk)
+        #expect(!observer.leaves)
+        observer.hasHangingDisk = true
+        try observer.run(for: 9_000, healthy)
+        #expect(!observer.leaves)
+        try observer.run(for: 600, accused, symptom: .stalledDisk)
+        #expect(!observer.leaves)
+        try observer.run(for: 200, accused, symptom: .stalledDisk)
+        #expect(observer.leaves)
+        observer.hasHangingDisk = false
+        try observer.run(for: 200, accused, symptom: .stalledDisk)
+        #expect(!observer.leaves && observer.demoted == nil)
+    }
+
+    @Test func aBrokerWithoutAReportWitnessesAHangOnlyIfItResponds() throws {
+        var observer = try Observer(brokers: 2)
+        observer.hasHangingDisk = true
+        try observer.run(for: 9_000, [:], silence: 5_000)
+        #expect(!observer.leaves)
+        try observer.run(for: 800, [:])
+        #expect(observer.leaves)
     }
 
     @Test func turningItOffEndsTheDemotion() throws {

@@ -23,6 +23,34 @@ import Testing
         #expect(cluster.partition("t")?.inSyncReplicas.count == brokers)
     }
 
+    /// A frozen file system blocks the shards too.
+    @Test func aFrozenLeaderStepsAsideWithoutDemotions() throws {
+        let cluster = try SimulatedCluster(seed: 1, brokers: 2) { _ in ["martlet.demotion.enable": "false"] }
+        let client = try ClusterClient(of: cluster)
+        try client.createTopic(on: [1, 2])
+        #expect(try client.produce(to: 1) == .none)
+        cluster.brokers[1]?.setSyncsHanging(true)
+        cluster.brokers[1]?.setHanging(true, shard: 0)
+        cluster.pass(.seconds(8))
+        #expect(cluster.partition("t")?.inSyncReplicas == [2])
+        #expect(try client.produce(to: 2) == .none)
+    }
+
+    @Test(arguments: [true, false]) func aStallOfAllDisksThatBlocksOneShardDemotesNobody(isIdle: Bool) throws {
+        let cluster = try SimulatedCluster(seed: 4, brokers: 3)
+        let client = try ClusterClient(of: cluster)
+        try client.createTopic(on: [1, 2, 3])
+        #expect(try client.produce(to: 1) == .none)
+        cluster.pass(isIdle ? .seconds(5) : .milliseconds(1_100))
+        for isStalled in [true, false] {
+            for broker in cluster.brokers.values { broker.setSyncsHanging(isStalled) }
+            cluster.brokers[1]?.setHanging(isStalled, shard: 0)
+            cluster.pass(.seconds(3))
+        }
+        #expect(cluster.image.brokers[1]?.demotion == nil)
+        #expect(cluster.partition("t")?.inSyncReplicas.count == 3)
+    }
+
     @Test func nobodyStepsAsideIfAllDisksHang() throws {
         let cluster = try SimulatedCluster(seed: 2, brokers: 3)
         let client = try ClusterClient(of: cluster)
