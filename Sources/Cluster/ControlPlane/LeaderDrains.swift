@@ -17,7 +17,8 @@ import MartletRuntime
 final class LeaderDrains {
     /// How long a decision waits for successors to catch up.
     static let timeout = Interval.seconds(5)
-    /// A leader that is silent for so long is replaced without a drain.
+    /// A leader that is silent for so long is replaced without a drain, if this broker finds it sick. Otherwise it is asked again: this
+    /// broker may have stalled with it.
     static let responseTimeout = Interval.seconds(2)
     /// The most partitions in one request.
     static let batchSize = 20_000
@@ -33,12 +34,14 @@ final class LeaderDrains {
     private(set) var hasEnded = false
     private let loop: EventLoop
     private let nodeID: NodeID
+    private let health: LocalHealth
     private let connections: PeerConnections
     private let log = Logger(label: "controller")
 
     init(context: BrokerContext, loop: EventLoop) {
         self.loop = loop
         nodeID = context.nodeID
+        health = context.status.health
         connections = PeerConnections(purpose: "drains", connectionsPerBroker: 4, context: context, loop: loop)
     }
 
@@ -94,10 +97,15 @@ final class LeaderDrains {
                 leaderEpoch: handOver.leaderEpoch.rawValue, successor: handOver.successor.rawValue)
         }
         let deadline = loop.now + LeaderDrains.responseTimeout
-        connection.send(DrainLeaderRequest(partitions: rows), deadline: deadline) { result in
+        connection.send(DrainLeaderRequest(partitions: rows), deadline: deadline) { [self] result in
+            if case .failure = result, loop.now >= deadline, !isAccused(leader) { return completion(.waiting) }
             guard case .success(let response) = result, response.errorCode == .none else { return completion(.silent) }
             completion(response.isDrained ? .drained : .waiting)
         }
+    }
+
+    private func isAccused(_ broker: NodeID) -> Bool {
+        health.assessment.current?.accusations.contains { $0.brokerId == broker.rawValue } ?? false
     }
 
     private func sendToShard(_ batch: [HandOver], completion: @escaping (Outcome) -> Void) {
@@ -108,7 +116,7 @@ final class LeaderDrains {
             isDone = true
             completion(outcome)
         }
-        loop.schedule(after: LeaderDrains.responseTimeout) { finish(.silent) }
+        loop.schedule(after: LeaderDrains.responseTimeout) { finish(.waiting) }
         shard.drain(batch, loop.expect { (isDrained: Bool) in finish(isDrained ? .drained : .waiting) })
     }
 }

@@ -1,8 +1,6 @@
 """What is planned loses nothing, and a deletion ends although a broker was away."""
 
-import contextlib
 import threading
-import time
 
 import pytest
 from confluent_kafka import Producer
@@ -10,7 +8,7 @@ from confluent_kafka import Producer
 from testkit import cli, replicated_topic
 from testkit.clients import Confluent
 from testkit.clusters import Cluster
-from testkit.gray_failures import paused
+from testkit.gray_failures import SickDisk
 from testkit.transactions import call
 from testkit.waiting import wait_until
 
@@ -25,51 +23,36 @@ def directories(broker):
     return sorted(path.name for path in broker.data.glob("t-0*"))
 
 
-def hand_over_to_paused_successor(cluster, change):
-    """Returns the new leader with its values, and for how many seconds the change was under way."""
-    first, second, third = cluster.brokers
-    replicated_topic.create(cluster)
-    quick = Producer({"bootstrap.servers": first.address, "acks": 1, "linger.ms": 0})
-
-    def write(producer, value):
-        errors = []
-        producer.produce("t", value, on_delivery=lambda error, _: errors.append(error))
-        assert producer.flush(60) == 0 and errors == [None]
-
-    def has_handed_over():
-        return leader(third) in (2, 3)
-
-    write(quick, "0")
-    start = time.monotonic()
-    # The successor's fetch gets the next record, and none of those after it.
-    with paused(second):
-        for number in range(1, 10):
-            write(quick, str(number))
-        thread = threading.Thread(target=first.stop if change == "stop" else lambda: call_demotion(third))
-        thread.start()
-        with contextlib.suppress(AssertionError):
-            wait_until(has_handed_over, seconds=0.5)
-    wait_until(has_handed_over)
-    seconds = time.monotonic() - start
-    thread.join()
-    successor = leader(third)
-    # This record commits all that the new leader has.
-    write(Producer({"bootstrap.servers": third.address, "enable.idempotence": True}), "10")
-    return (successor, [int(record.value) for record in Confluent().consume(third, "t", 0)]), seconds
+def write(producer, value):
+    errors = []
+    producer.produce("t", value, on_delivery=lambda error, _: errors.append(error))
+    assert producer.flush(60) == 0 and errors == [None]
 
 
 @pytest.mark.parametrize("change", ["stop", pytest.param("demote", marks=pytest.mark.nightly)])
 def test_a_leader_hands_over_its_records_with_acks_1(tmp_path, request, change):
-    expected = 2, list(range(11))
-    # Nothing is promised if a broker hangs for two seconds, so an attempt that took that long may have to be repeated.
-    for attempt in range(3):
-        directory = tmp_path / str(attempt)
-        with Cluster(directory, {"martlet.demotion.enable": "false"}) as cluster:
-            request.node.brokers = cluster.brokers
-            outcome, seconds = hand_over_to_paused_successor(cluster, change)
-        if outcome == expected or seconds < 2:
-            break
-    assert outcome == expected
+    # The successor has to stay in sync while its disk hangs.
+    cluster = Cluster(tmp_path, {"martlet.demotion.enable": "false", "martlet.disk.timeout.ms": 600_000})
+    request.node.brokers = first, second, third = cluster.brokers
+    disk = SickDisk(second)
+    with cluster:
+        replicated_topic.create(cluster)
+        quick = Producer({"bootstrap.servers": first.address, "acks": 1, "linger.ms": 0})
+        safe = Producer({"bootstrap.servers": third.address, "enable.idempotence": True})
+        write(safe, "0")
+        # The successor's fetch gets the next record, and none of those after it.
+        with disk.hung():
+            for number in range(1, 10):
+                write(quick, str(number))
+            thread = threading.Thread(target=first.stop if change == "stop" else lambda: call_demotion(third))
+            thread.start()
+            # A leader that did not wait for its successor would have handed over by then.
+            thread.join(0.5)
+        thread.join()
+        wait_until(lambda: leader(third) == 2)
+        # This record commits all that the new leader has.
+        write(safe, "10")
+        assert [int(record.value) for record in Confluent().consume(third, "t", 0)] == list(range(11))
 
 
 def call_demotion(broker):

@@ -91,6 +91,21 @@ final class ClusterClient {
         }
     }
 
+    /// Sends a request, and does not wait for its response.
+    func send<Request: KafkaRequest & Sendable>(_ request: Request, to broker: Int, versions: ClosedRange<Int16>) {
+        _ = cluster.simulation.run(in: process) {
+            mailbox.post { links in
+                links.link(to: broker).send(
+                    OutgoingRequest(
+                        apiKey: Request.apiKey, versions: versions, deadline: links.loop.now + .seconds(30),
+                        encode: { (writer, version) throws(EncodeError) in
+                            try request.encode(into: &writer, version: version)
+                        },
+                        complete: { _ in }))
+            }
+        }
+    }
+
     /// Creates a topic with one partition.
     func createTopic(_ name: String = "t", on brokers: [Int32], settings: [String: String] = [:]) throws {
         var topic = CreateTopicsRequest.CreatableTopic()

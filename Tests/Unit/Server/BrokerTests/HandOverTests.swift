@@ -88,6 +88,22 @@ import Testing
         #expect(cluster.simulation.now - start < .seconds(3))
     }
 
+    @Test func aLeaderThatHasStalledWithAllOthersStillDrains() throws {
+        try slowDownLeader()
+        for _ in 0..<5 { #expect(try client.produce(to: 1, acks: 1) == .none) }
+        for broker in cluster.brokers.values { broker.setSyncsHanging(true) }
+        cluster.brokers[1]?.setHanging(true, shard: 0)
+        let request = AlterDemotionRequest(brokerId: 1, isDemoted: true)
+        client.send(request, to: 2, versions: 0...0)
+        cluster.pass(.milliseconds(2_500))
+        #expect(cluster.partition("t")?.leader == 1)
+        for broker in cluster.brokers.values { broker.setSyncsHanging(false) }
+        cluster.brokers[1]?.setHanging(false, shard: 0)
+        cluster.pass(.seconds(3))
+        #expect(try client.fetch(from: 0, of: 2).highWatermark == 6)
+        #expect(cluster.partition("t")?.leader == 2)
+    }
+
     @Test func aDrainEndsIfNoHandOverFollows() throws {
         let topic = try #require(cluster.image.topics["t"])
         let row = DrainLeaderRequest.DrainedPartition(
