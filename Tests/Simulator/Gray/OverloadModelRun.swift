@@ -14,10 +14,13 @@ package final class OverloadModelRun: TimedModelRun {
     private static let bufferBytes = 12_000_000
     private static let longestSync = Interval.seconds(4)
     private static let smallestShareOfRate = 0.85
+    /// The time until the next look counts against the rate.
+    private static let lookInterval = Interval.milliseconds(20)
 
     private let driver: SimulationDriver
     private let site: Site
     private let loadTime: Interval
+    private let acks: Int16
     private var generator: SeededGenerator
     private var clients: [SiteClient] = []
 
@@ -38,6 +41,8 @@ package final class OverloadModelRun: TimedModelRun {
         self.driver = driver
         self.site = site
         self.loadTime = loadTime
+        // Any three seeds in a row have both.
+        acks = [1, 2].contains(seed % 4) ? 1 : -1
         self.generator = generator
         driver.check = { try site.checkDurability() }
         driver.checkLasting = { for member in site.members { try member.check() } }
@@ -52,9 +57,8 @@ package final class OverloadModelRun: TimedModelRun {
 
     package func live() throws {
         let partitionCount = generator.any(of: [1, 3, 6])
-        let acks: Int16 = generator.chance(0.7) ? 1 : -1
         driver.note("\(partitionCount) partitions, acks=\(acks), \(site.settings["martlet.shards"] ?? "") shards")
-        let producers = try prepareProducers(partitionCount: partitionCount, acks: acks)
+        let producers = try prepareProducers(partitionCount: partitionCount)
         let disks = site.members.map {
             LimitedDisk(of: $0, bytesPerSecond: Self.diskBytesPerSecond, in: driver.simulation)
         }
@@ -70,14 +74,13 @@ package final class OverloadModelRun: TimedModelRun {
         driver.note(
             "\(batches) batches in \(seconds) s: \(share) of the rate; syncs of up to \(longest.milliseconds) ms")
         guard longest <= Self.longestSync else { throw ModelFailure("backlog: a sync took \(longest.milliseconds) ms") }
-        // The follower of a single partition fetches and syncs in turn, so its disk is idle while the network works.
-        guard share >= Self.smallestShareOfRate || partitionCount == 1 else {
+        guard share >= Self.smallestShareOfRate else {
             throw ModelFailure("rate: only \(share) of the disks' rate")
         }
     }
 
     /// Creates the topic, and returns a producer for each partition.
-    private func prepareProducers(partitionCount: Int, acks: Int16) throws -> [BulkProducer] {
+    private func prepareProducers(partitionCount: Int) throws -> [BulkProducer] {
         try site.awaitHealth()
         // Retention keeps the memory of the simulated disks small.
         let settings = [("segment.bytes", "4000000"), ("retention.bytes", "4000000")]
@@ -105,7 +108,7 @@ package final class OverloadModelRun: TimedModelRun {
             clients.append(client)
         }
         try driver.pass(loadTime)
-        try driver.eventually("responses") {
+        try driver.eventually("responses", every: Self.lookInterval) {
             for producer in producers {
                 let counts = producer.counts.change { $0 }
                 if let error = counts.errors.first { throw ModelFailure("refusal: \(producer.partition): \(error)") }
@@ -117,7 +120,7 @@ package final class OverloadModelRun: TimedModelRun {
     private func awaitCommits(of producers: [BulkProducer]) throws {
         for producer in producers {
             let acknowledged = producer.counts.change { $0.acknowledged }
-            try driver.eventually("loss") {
+            try driver.eventually("loss", every: Self.lookInterval) {
                 let end = try site.client.bounds(of: producer.partition).upperBound
                 guard end == acknowledged else {
                     throw NotYet("\(producer.partition) has \(end) of \(acknowledged) batches")

@@ -14,6 +14,9 @@ import MartletRuntime
 /// together: they usually share a disk and a sync. After `maximumStoreWait` it is sent without those that are still
 /// being stored, so that a slow disk does not hold up the others. But it does wait for them if they have filled their
 /// disk's backlog. Otherwise a follower of a thousand partitions could pile up a response for each.
+///
+/// A partition that gets a large response is fetched again at once, from the end of its log, and the request says separately what is
+/// durable. Otherwise its disk would be idle during each transfer, and the network during each sync.
 struct FetchPlan {
     struct Settings: Sendable {
         var maximumWait = Interval.milliseconds(500)
@@ -56,7 +59,7 @@ struct FetchPlan {
     }
 
     enum State: Equatable {
-        /// The partition is in the request in flight, or will be in the next one.
+        /// The partition is in the request in flight, or will be in the next one. It may still store an earlier response.
         case fetching
         /// The records from the response to request number `since` are not durable yet.
         case storing(since: Int)
@@ -183,6 +186,20 @@ struct FetchPlan {
         room = combined
     }
 
+    /// Whether a partition that has got so many bytes is probably behind its leader.
+    func leaderHasMore(after bytes: Int) -> Bool { bytes > settings.partitionMaximumBytes / 2 }
+
+    /// Has the next request name a partition that stores the newest response, unless that has filled a disk's backlog.
+    mutating func fetchWhileStoring(_ key: TopicIDPartition) {
+        guard partitions[key]?.state == .storing(since: newestRequest), room?.isFull != true else { return }
+        move(key, to: .fetching)
+    }
+
+    /// Ignores an error or a divergence of a partition whose log is changing, since it cannot be truncated meanwhile.
+    mutating func fetchAgainWhenStored(_ key: TopicIDPartition) {
+        if partitions[key]?.state == .fetching { move(key, to: .storing(since: newestRequest)) }
+    }
+
     /// The partition is not fetched before this time.
     mutating func pause(_ key: TopicIDPartition, until: MonotonicTime) {
         guard partitions[key] != nil else { return }
@@ -261,6 +278,7 @@ extension FetchPlan {
         wanted.currentLeaderEpoch = position.leaderEpoch.rawValue
         wanted.lastFetchedEpoch = position.lastEpoch.rawValue
         wanted.logStartOffset = position.logStartOffset
+        wanted.durableOffset = position.durableOffset ?? .max
         return wanted
     }
 
@@ -365,7 +383,12 @@ extension FetchPlan {
     mutating func logChanged(_ key: TopicIDPartition, hasSucceeded: Bool, at now: MonotonicTime) -> Instruction {
         guard hasSucceeded else { return failed(key, at: now) }
         if partitions[key]?.failures != 0 { partitions[key]?.failures = 0 }
-        move(key, to: .fetching)
+        if partitions[key]?.state == .fetching {
+            // The response in flight continues the log, so it stays valid.
+            changed.insert(key)
+        } else {
+            move(key, to: .fetching)
+        }
         return .nothing
     }
 }

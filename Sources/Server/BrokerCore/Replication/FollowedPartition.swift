@@ -12,6 +12,8 @@ protocol FollowedPartition {
     var id: TopicPartition { get }
     var topicID: UUID { get }
     var followPosition: FollowPosition { get }
+    /// The position behind the records that are being stored; nil if the next fetch has to wait for them.
+    var positionWhileStoring: FollowPosition? { get }
     /// The largest leader epoch not above `epoch` that has records here, and the offset at which it ended.
     func end(ofLeaderEpoch epoch: LeaderEpoch) -> (epoch: LeaderEpoch, endOffset: Int64)?
     /// Appends whole batches as the leader has them. The bytes stay valid until the end of the tick. `completion` is
@@ -34,6 +36,7 @@ protocol FollowedPartition {
 }
 
 extension FollowedPartition {
+    var positionWhileStoring: FollowPosition? { nil }
     var followerPause: Interval { .zero }
     var diskRoom: DiskRoom? { nil }
     var key: TopicIDPartition { TopicIDPartition(topicID: topicID, partition: id.partition) }
@@ -49,8 +52,8 @@ extension FollowedPartition {
 final class FollowedReplica {
     let partition: any FollowedPartition
     let key: TopicIDPartition
-    /// Whether records are being stored, or the log is being truncated.
-    private(set) var isChanging = false
+    /// The responses that are being stored, and the truncation that is under way.
+    private var pendingChanges = 0
     /// The fetcher of the present leader.
     weak var fetcher: ReplicaFetcher?
 
@@ -59,13 +62,24 @@ final class FollowedReplica {
         key = partition.key
     }
 
+    /// Whether records are being stored, or the log is being truncated.
+    var isChanging: Bool { pendingChanges > 0 }
+
+    /// From where the next request fetches.
+    var position: FollowPosition { (isChanging ? partition.positionWhileStoring : nil) ?? partition.followPosition }
+
+    /// Whether the next request need not wait for the records that were just appended. At most two responses wait for the disk.
+    var canFetchWhileStoring: Bool {
+        pendingChanges == 1 && partition.positionWhileStoring != nil && partition.followerPause == .zero
+    }
+
     /// Appends what the leader sent in response to a fetch from `fetchOffset`.
     func follow(_ records: UnsafeMutableRawBufferPointer, fetchOffset: Int64) throws(FollowRefusal) {
-        isChanging = true
+        pendingChanges += 1
         do throws(FollowRefusal) {
             try partition.follow(records: records, fetchOffset: fetchOffset) { [self] in changed($0) }
         } catch {
-            isChanging = false
+            pendingChanges -= 1
             throw error
         }
     }
@@ -85,22 +99,22 @@ final class FollowedReplica {
     }
 
     func truncate(to offset: Int64) {
-        isChanging = true
+        pendingChanges += 1
         partition.truncate(to: offset) { [self] in changed($0) }
     }
 
     func restart(at offset: Int64) {
-        isChanging = true
+        pendingChanges += 1
         partition.restart(at: offset) { [self] in changed($0) }
     }
 
     func restartAtEndOfTier() {
-        isChanging = true
+        pendingChanges += 1
         partition.restartAtEndOfTier { [self] in changed($0) }
     }
 
     private func changed(_ hasSucceeded: Bool) {
-        isChanging = false
+        pendingChanges -= 1
         fetcher?.logChanged(self, hasSucceeded: hasSucceeded)
     }
 }

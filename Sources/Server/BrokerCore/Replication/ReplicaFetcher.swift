@@ -130,7 +130,7 @@ final class ReplicaFetcher {
         while let connection, connection.isReady {
             let step = plan.next(at: now) { key in
                 guard let replica = replicas[key] else { preconditionFailure("the plan knows the same partitions") }
-                return replica.partition.followPosition
+                return replica.position
             }
             switch step {
             case .fetch(let query): send(query, to: connection)
@@ -211,6 +211,10 @@ final class ReplicaFetcher {
     private func handle(_ row: FetchResponseView.Partition, of replica: FollowedReplica) {
         let partition = replica.partition
         let header = row.header
+        if replica.isChanging, header.errorCode != .none || header.divergingEpoch != nil {
+            plan.fetchAgainWhenStored(replica.key)
+            return
+        }
         let records = row.records ?? UnsafeRawBufferPointer(start: nil, count: 0)
         let instruction = plan.handlePartition(
             header, key: replica.key, hasRecords: !records.isEmpty, position: partition.followPosition, at: now,
@@ -230,6 +234,9 @@ final class ReplicaFetcher {
         do throws(FollowRefusal) {
             try replica.follow(records, fetchOffset: fetchOffset)
             if let room = replica.partition.diskRoom { plan.limit(to: room) }
+            if plan.leaderHasMore(after: records.count), replica.canFetchWhileStoring {
+                plan.fetchWhileStoring(replica.key)
+            }
             advance(replica.partition, to: header)
         } catch .missedDeletions {
             // The repair has to know which records the leader has deleted, and which it has committed.

@@ -4,13 +4,14 @@ import MartletDiskScheduler
 import MartletFiles
 import MartletLogStorage
 import MartletLogging
+import MartletMetadata
 import MartletRecords
 import MartletReplication
 import MartletRuntime
 
 /// The position from which a follower fetches next.
 public struct FollowPosition: Sendable, Equatable {
-    /// The follower has all records before this offset, as durable as the topic demands.
+    /// The follower has all records before this offset. Without a `durableOffset`, they are as durable as the topic demands.
     public let offset: Int64
     /// The leader epoch of the last record before `offset`; unknown if there is none.
     public let lastEpoch: LeaderEpoch
@@ -19,6 +20,13 @@ public struct FollowPosition: Sendable, Equatable {
     /// Where the log starts, also after a restart.
     public let logStartOffset: Int64
     public let highWatermark: Int64
+    /// The end of the durable records, if those from there to `offset` are still being stored.
+    public var durableOffset: Int64?
+}
+
+extension FormatLevel {
+    /// Whether every leader reads the `durableOffset` of a fetch. An earlier one would take all before the fetch offset for durable.
+    fileprivate var hasFetchesWhileStoring: Bool { self >= .eight }
 }
 
 /// Why a follower has not taken what its leader sent.
@@ -49,8 +57,19 @@ public struct PartitionFollower {
     /// The room that the disk has for the follower's next fetch.
     public var diskRoom: DiskRoom? { resources.admission.roomForFollower(in: hosted.directory) }
 
-    public var followPosition: FollowPosition {
-        let offset = log.followedOffset
+    public var followPosition: FollowPosition { position(at: log.followedOffset) }
+
+    /// The position behind the records that are being stored; nil if there are none, or if the leader may not be told.
+    public var positionWhileStoring: FollowPosition? {
+        guard log.followedOffset < log.logEndOffset, resources.image.formatLevel.hasFetchesWhileStoring else {
+            return nil
+        }
+        var position = position(at: log.logEndOffset)
+        position.durableOffset = log.followedOffset
+        return position
+    }
+
+    private func position(at offset: Int64) -> FollowPosition {
         let lastEpoch = offset > 0 ? log.leaderEpoch(at: offset - 1) : nil
         return FollowPosition(
             offset: offset, lastEpoch: lastEpoch ?? .unknown, leaderEpoch: replica.leaderEpoch,

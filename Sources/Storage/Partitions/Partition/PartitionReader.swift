@@ -87,7 +87,7 @@ public struct PartitionReader {
         }
         guard fetched.header.divergingEpoch == nil else { return nil }
         if let follower {
-            recordProgress(of: follower, offset: wanted.fetchOffset)
+            recordProgress(of: follower, offset: min(wanted.fetchOffset, max(wanted.durableOffset, 0)))
             fetched.readableEnd = feedEnd
         }
         let bound = bound(of: &fetched)
@@ -213,7 +213,7 @@ public struct PartitionReader {
         _ = hosted.apply(ReplicaAssignment(role: .leader, leaderEpoch: epoch, replicas: inSync, inSyncReplicas: inSync))
     }
 
-    /// A follower's fetch offset shows which records it has.
+    /// A follower's fetch shows which records it has stored.
     private func recordProgress(of follower: NodeID, offset: Int64) {
         let resources = hosted.resources
         hosted.replica.followerFetched(

@@ -35,6 +35,8 @@ public struct FetchPartition: Equatable, Sendable, WireElement {
     public var replicaDirectoryId = UUID.zero
     /// The high watermark that the follower knows, from version 18 on; `Int64.max` when it does not say.
     public var highWatermark: Int64 = .max
+    /// The end of a follower's durable records, from version 17 on; `Int64.max` if that is `fetchOffset`. Kafka lacks this field.
+    public var durableOffset: Int64 = .max
 
     @inlinable
     public init(index: Int32, fetchOffset: Int64, partitionMaxBytes: Int32) {
@@ -71,6 +73,7 @@ public struct FetchPartition: Equatable, Sendable, WireElement {
             switch tag {
             case 0: replicaDirectoryId = try field.uuid()
             case 1 where version >= 18: highWatermark = try field.int64()
+            case 10_000: durableOffset = try field.int64()
             default: return false
             }
             return true
@@ -93,7 +96,9 @@ public struct FetchPartition: Equatable, Sendable, WireElement {
         guard version >= 12 else { return }
         let hasDirectory = version >= 17 && !replicaDirectoryId.isZero
         let hasHighWatermark = version >= 18 && highWatermark != .max
-        writer.writeUnsignedVarint((hasDirectory ? 1 : 0) + (hasHighWatermark ? 1 : 0))
+        let hasDurableOffset = version >= 17 && durableOffset != .max
+        let tagCount: UInt32 = (hasDirectory ? 1 : 0) + (hasHighWatermark ? 1 : 0)
+        writer.writeUnsignedVarint(hasDurableOffset ? tagCount + 1 : tagCount)
         if hasDirectory {
             writer.writeTag(0, size: 16)
             writer.write(replicaDirectoryId)
@@ -101,6 +106,10 @@ public struct FetchPartition: Equatable, Sendable, WireElement {
         if hasHighWatermark {
             writer.writeTag(1, size: 8)
             writer.write(highWatermark)
+        }
+        if hasDurableOffset {
+            writer.writeTag(10_000, size: 8)
+            writer.write(durableOffset)
         }
     }
 }
