@@ -5,7 +5,7 @@ import MartletTextFormats
 
 /// The file `profiles.toml`: clusters by name, and which of them commands use. It holds no secrets.
 ///
-/// Of TOML it may use tables, strings in double quotes, and lines of comment. Changes leave the other lines as they are.
+/// Of TOML it may use tables, strings in quotes, and comments. Changes leave the other lines as they are.
 package struct Profiles {
     package struct Profile {
         package let name: String
@@ -28,6 +28,7 @@ package struct Profiles {
 
     package private(set) var all: [Profile] = []
     package private(set) var current: String?
+    private let file: String
     private var lines: [Substring] = []
     private var lineOfCurrent: Int?
 
@@ -39,28 +40,30 @@ package struct Profiles {
     package static var path: String { base + "/martlet/profiles.toml" }
 
     /// Reads the file, if there is one.
-    package init() throws {
-        guard access(Profiles.path, F_OK) == 0 else { return }
-        lines = try readText(Profiles.path).split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+    package init(path: String = Profiles.path) throws {
+        file = path
+        guard access(path, F_OK) == 0 else { return }
+        lines = try readText(path).split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         if lines.last == "" { lines.removeLast() }
         for index in lines.indices where !parse(line: index) {
             throw ValidationError(
-                "\(Profiles.path), line \(index + 1): expected current = \"NAME\", or [NAME] followed by "
+                "\(path), line \(index + 1): expected current = \"NAME\", or [NAME] followed by "
                     + "bootstrap = \"HOST:PORT\" and command-config = \"FILE\"")
         }
     }
 
     private mutating func parse(line index: Int) -> Bool {
-        let parts = lines[index].split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        let line = Self.withoutComment(lines[index])
+        let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let key = parts[0].filter { !$0.isWhitespace }
-        if key.hasPrefix("#") || lines[index].allSatisfy(\.isWhitespace) { return true }
+        if line.allSatisfy(\.isWhitespace) { return true }
         if key.hasPrefix("["), key.hasSuffix("]") {
             var profile = Profile(name: String(key.dropFirst().dropLast()))
             profile.lineIndices = [index]
             all.append(profile)
             return true
         }
-        guard parts.count == 2, let value = (try? JSON(Array(parts[1].utf8)))?.stringValue else { return false }
+        guard parts.count == 2, let value = Self.string(String(parts[1]).trimmed) else { return false }
         switch (key, all.indices.last) {
         case ("current", nil):
             current = value
@@ -71,6 +74,17 @@ package struct Profiles {
         }
         if let last = all.indices.last { all[last].lineIndices.append(index) }
         return true
+    }
+
+    private static func withoutComment(_ line: Substring) -> Substring {
+        let code = /(?:[^#"']|"(?:[^"\\]|\\.)*"|'[^']*')*(?=#)/
+        return line.prefixMatch(of: code)?.output ?? line
+    }
+
+    /// In single quotes, a backslash is an ordinary character.
+    private static func string(_ text: String) -> String? {
+        if let literal = text.wholeMatch(of: /'([^']*)'/) { return String(literal.1) }
+        return (try? JSON(Array(text.utf8)))?.stringValue
     }
 
     func named(_ name: String) throws -> Profile {
@@ -85,12 +99,12 @@ package struct Profiles {
         let line = try name.map { Profiles.line("current", try named($0).name) } ?? []
         var lines = lines
         lines.replaceSubrange(lineOfCurrent.map { $0..<$0 + 1 } ?? 0..<0, with: line)
-        try Profiles.save(lines)
+        try write(lines)
     }
 
     package func save(adding profile: Profile) throws {
         guard !all.contains(where: { $0.name == profile.name }) else {
-            throw ValidationError("the profile '\(profile.name)' exists already; change it in \(Profiles.path)")
+            throw ValidationError("the profile '\(profile.name)' exists already; change it in \(file)")
         }
         try save(replacing: profile)
     }
@@ -101,7 +115,7 @@ package struct Profiles {
         let heading: [Substring] = ["", "[\(profile.name)]"]
         let settings =
             Profiles.line("bootstrap", profile.bootstrap) + Profiles.line("command-config", profile.commandConfig)
-        try Profiles.save(kept + heading + settings)
+        try write(kept + heading + settings)
     }
 
     /// - Throws: a `ValidationError` for the current profile. Without it, commands would silently use another cluster.
@@ -111,7 +125,7 @@ package struct Profiles {
             throw ValidationError(
                 "'\(name)' is the current profile; first run 'martlet profile use' with another or --none")
         }
-        try Profiles.save(lines(without: deleted))
+        try write(lines(without: deleted))
     }
 
     private func lines(without profile: Profile) -> [Substring] {
@@ -122,8 +136,8 @@ package struct Profiles {
         value.map { ["\(key) = \(JSON.string($0))"] } ?? []
     }
 
-    private static func save(_ lines: [Substring]) throws {
-        for directory in [base, base + "/martlet"] { mkdir(directory, 0o700) }
-        try writeText(lines.joined(separator: "\n") + "\n", to: path)
+    private func write(_ lines: [Substring]) throws {
+        for directory in [Self.base, Self.base + "/martlet"] { mkdir(directory, 0o700) }
+        try writeText(lines.joined(separator: "\n") + "\n", to: file)
     }
 }

@@ -69,11 +69,15 @@ extension JSON {
 }
 
 extension String {
-    /// The first line that is not empty, which is where a file has its password.
-    package var firstNonemptyLine: String { String(withoutOuterLineBreaks.unicodeScalars.prefix { $0 != "\n" }) }
+    /// The first line that is not blank, which is where a file has its password.
+    package var firstNonblankLine: String { String(withoutOuterBlankLines.unicodeScalars.prefix { $0 != "\n" }) }
 
-    /// The text without the empty lines around it, and without its last line break.
-    package var withoutOuterLineBreaks: String { String(withoutFinalLineBreaks.unicodeScalars.drop { $0 == "\n" }) }
+    /// The text without its last line break, and without the lines around it that are empty or have only spaces.
+    package var withoutOuterBlankLines: String {
+        var lines = split(separator: "\n", omittingEmptySubsequences: false).drop { $0.allSatisfy(\.isWhitespace) }
+        while lines.last?.allSatisfy(\.isWhitespace) == true { lines.removeLast() }
+        return lines.joined(separator: "\n")
+    }
 
     /// The text without the line breaks at its end, which editors and `echo` add to a file with one value.
     package var withoutFinalLineBreaks: String {

@@ -68,4 +68,4 @@ struct PrivateFolder {
 }
 
 /// Reads a password as a broker does: it is the first line of its file.
-package func readPassword(_ path: String) throws -> String { try readText(path).firstNonemptyLine }
+package func readPassword(_ path: String) throws -> String { try readText(path).firstNonblankLine }

@@ -39,7 +39,7 @@ package struct ClusterSettings: Sendable {
         if let user = store.user, let file = store.passwordFile {
             let bytes = try ClusterSettings.read(file, of: "password.file", from: fileSystem)
             do throws(InvalidText) {
-                settings.user = EtcdUser(name: user, password: try SavedText.string(bytes).firstNonemptyLine)
+                settings.user = EtcdUser(name: user, password: try SavedText.string(bytes).firstNonblankLine)
             } catch {
                 throw StartupError(.configuration, "martlet.metadata.store.password.file: \(file): \(error)")
             }

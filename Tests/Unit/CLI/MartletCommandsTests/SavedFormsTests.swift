@@ -16,11 +16,12 @@ import Testing
 
 @testable import MartletCommands
 @testable import MartletKafkaTools
+@testable import MartletObjectStoreGateway
 @testable import MartletRecordStreams
 
 /// A way in which programs save a text.
 private enum SavedForm: CaseIterable {
-    case clean, byteOrderMark, crlf, markAndCRLF, blankLastLine, noLastLineBreak
+    case clean, byteOrderMark, crlf, markAndCRLF, blankLastLine, lastLineOfSpaces, noLastLineBreak
     case utf16, utf16BigEndian, utf16WithoutMark, latin1
 
     /// Returns nil if the encoding lacks a character of the text.
@@ -32,6 +33,7 @@ private enum SavedForm: CaseIterable {
         case .crlf: Array(withCRLF.utf8)
         case .markAndCRLF: Array("\u{FEFF}\(withCRLF)".utf8)
         case .blankLastLine: Array("\(withCRLF)\r\n".utf8)
+        case .lastLineOfSpaces: Array("\(text)  \n".utf8)
         case .noLastLineBreak: Array(text.utf8.dropLast())
         case .utf16: "\u{FEFF}\(withCRLF)".data(using: .utf16LittleEndian).map(Array.init)
         case .utf16BigEndian: "\u{FEFF}\(withCRLF)".data(using: .utf16BigEndian).map(Array.init)
@@ -44,7 +46,7 @@ private enum SavedForm: CaseIterable {
 /// Something that reads a file. Its first line has a word, which has to come out unchanged.
 private enum Reader: CaseIterable {
     case brokerSettings, clientSettings, toolProperties, swiftClientProperties, provider
-    case password, declarations, declaredPassword, schema, offsets, records, body
+    case password, declarations, declaredPassword, schema, offsets, records, body, profiles, awsProfile
 
     var readsProperties: Bool {
         [.brokerSettings, .clientSettings, .toolProperties, .swiftClientProperties].contains(self)
@@ -58,6 +60,8 @@ private enum Reader: CaseIterable {
         case .declarations: "topics: [{name: t, config: {note: '\(word)'}}]\n"
         case .schema, .body: "{\"doc\": \"\(word)\",\n \"type\": \"string\"}\n"
         case .offsets: "\(word),0,7\n"
+        case .profiles: "current = '\(word)' # for now\n[a] # the first\nbootstrap = \"a#1:1\" # \"\n"
+        case .awsProfile: "[default] # \(word)\nregion = \(word)\n"
         }
     }
 
@@ -90,6 +94,8 @@ private enum Reader: CaseIterable {
             buffer.append(try readBytes(path))
             let line = buffer.next() ?? buffer.takeRest() ?? []
             return String(decoding: try LineEncoding.text.content(of: line, isWholeInput: false), as: UTF8.self)
+        case .profiles: return try Profiles(path: path).current
+        case .awsProfile: return try AWSProfileFile(path: path, sectionNames: ["default"]).value(of: "region")
         case .body: return try JSON(saved: readBytes(path))["doc"]?.stringValue
         }
     }
@@ -111,7 +117,8 @@ struct SavedFormsTests {
         let text = reader.text(with: word)
 
         for form in SavedForm.allCases {
-            guard let bytes = form.bytes(of: text) else { continue }
+            // A provider gives a whole file, and the spaces in it.
+            guard let bytes = form.bytes(of: text), reader != .provider || form != .lastLineOfSpaces else { continue }
             try Data(bytes).write(to: file)
             let isText =
                 switch form {

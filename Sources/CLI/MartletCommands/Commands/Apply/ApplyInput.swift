@@ -80,10 +80,11 @@ struct ApplyInput {
                 throw failure("cannot be read from its file: \(error.reason)")
             }
         }
-        guard let password = try? SavedText.string(bytes).withoutOuterLineBreaks else {
+        guard let password = try? SavedText.string(bytes).withoutOuterBlankLines else {
             throw failure("is \(InvalidText.cause)")
         }
         guard !password.isEmpty else { throw failure("is empty") }
+        warnOfOuterSpace(in: password, of: "\(user.name)")
         return password
     }
 
