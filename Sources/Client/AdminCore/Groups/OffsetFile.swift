@@ -32,9 +32,6 @@ package enum OffsetFile {
             // A spreadsheet saves empty rows and columns as commas.
             while fields.last?.isEmpty == true { fields.removeLast() }
             if fields.isEmpty { continue }
-            if fields.count == 1, line.contains(where: { $0 == ";" || $0 == "\t" }) {
-                throw Problem(line: index + 1, message: "commas must separate the fields, not semicolons or tabs")
-            }
             fields = fields.map { $0.hasPrefix("'") && isFormula($0) ? String($0.dropFirst()) : $0 }
             if needsGroups, fields.count != 4 {
                 throw Problem(line: index + 1, message: "for several groups, a line is group,topic,partition,offset")
@@ -66,8 +63,14 @@ package enum OffsetFile {
         return "\"\(field.map { $0 == "\"" ? "\"\"" : String($0) }.joined())\""
     }
 
-    /// The fields of a line; nil if a quote is not closed. Spaces around a field are not part of it.
+    /// The fields of a line; nil if a quote is not closed. Spreadsheets also save semicolons or tabs between them.
     private static func fields(_ line: Substring) -> [String]? {
+        let separator = [",", ";", "\t"].first { fields(line, separatedBy: $0)?.count ?? 0 >= 3 }
+        return fields(line, separatedBy: separator ?? ",")
+    }
+
+    /// Spaces around a field are not part of it.
+    private static func fields(_ line: Substring, separatedBy separator: Character) -> [String]? {
         var fields: [String] = []
         var field = ""
         var isQuoted = false
@@ -78,7 +81,7 @@ package enum OffsetFile {
                 field.append("\"")
                 rest.removeFirst()
             case "\"": isQuoted.toggle()
-            case "," where !isQuoted:
+            case separator where !isQuoted:
                 fields.append(field.trimmingSpace)
                 field = ""
             default: field.append(character)

@@ -97,8 +97,9 @@ struct OffsetFileTests {
 
     @Test func emptyRowsAndColumnsOfASpreadsheetAreSkipped() throws {
         #expect(try OffsetFile.offsets(",,,\norders,0,7,\n", of: "g") == [orders: 7])
-        let error = #expect(throws: OffsetFile.Problem.self) { try OffsetFile.offsets("orders;0;7\n", of: "g") }
-        #expect(error?.message.contains("semicolons") == true)
+        for text in [";;\norders;0;7\n", "a,b\torders\t0\t7\n"] {
+            #expect(try OffsetFile.offsets(text, of: "a,b") == [orders: 7])
+        }
     }
 
     @Test func ofSeveralGroupsOneIsRead() throws {
