@@ -16,10 +16,7 @@ package struct ClientSettings {
     package init() {}
 
     package init(values: [String: String]) throws {
-        // Such a key would be ignored, and the command might use another cluster or no TLS.
-        if let key = values.keys.sorted().first(where: { $0.contains { !$0.isASCII || "\"'".contains($0) } }) {
-            throw ValidationError("the key \(key) has quotes or an invisible character: type it again")
-        }
+        if let objection = ClientProperty.objection(toKeys: values.keys) { throw ValidationError(objection) }
         self.values = values
         security = try LinkSecurity(clientProperties: values)
     }
@@ -63,6 +60,12 @@ package struct ClientSettings {
         let keys = try Keytab.read(name, for: principal).keys
         guard !keys.isEmpty else { throw ValidationError("the keytab has no key for \(principal)") }
         return keys
+    }
+
+    /// - Throws: if the file has a key that can only be meant as this one.
+    func refuseMisspelling(of key: String) throws {
+        guard let misspelt = values.keys.sorted().first(where: { nearest(to: $0, among: [key]) != nil }) else { return }
+        throw ValidationError("the client's settings have the unknown key \(misspelt)", hint: "Did you mean \(key)?")
     }
 
     package subscript(key: String) -> String? { values[key] }

@@ -54,7 +54,10 @@ package struct ClusterOptions: ParsableArguments {
             ("--bootstrap", given?.argumentText), ("the profile's bootstrap", chosen?.bootstrap),
             ("bootstrap.servers", settings["bootstrap.servers"]), ("MARTLET_BOOTSTRAP", variable),
         ]
-        guard case (let source, let text?)? = addresses.first(where: { $0.1 != nil }) else { return }
+        guard case (let source, let text?)? = addresses.first(where: { $0.1 != nil }) else {
+            // The default address may be that of another cluster.
+            return try settings.refuseMisspelling(of: "bootstrap.servers")
+        }
         bootstrap = try BootstrapServers(text, from: source, settings: settings)
     }
 

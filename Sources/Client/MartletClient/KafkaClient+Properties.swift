@@ -1,5 +1,6 @@
 import MartletKafkaConnections
 import MartletPlainText
+import MartletSASL
 import MartletTextFormats
 
 extension KafkaClient.Configuration {
@@ -23,6 +24,9 @@ extension KafkaClient.Configuration {
     ///
     /// - Throws: `invalidArgument`, with the name of a property whose value is wrong.
     public init(properties: [String: String]) throws {
+        if let objection = ClientProperty.objection(toKeys: properties.keys) {
+            throw KafkaError(.invalidArgument, objection)
+        }
         var reader = PropertyReader(rest: properties)
         self.init(bootstrapServers: reader.take("bootstrap.servers") ?? "")
         clientID = reader.take("client.id") ?? clientID

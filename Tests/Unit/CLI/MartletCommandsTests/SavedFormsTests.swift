@@ -3,7 +3,6 @@ import MartletAdminCore
 import MartletArgumentParsing
 import MartletBytes
 import MartletClient
-import MartletCommandSession
 import MartletConfiguration
 import MartletDeclarations
 import MartletKafkaClientCore
@@ -14,6 +13,7 @@ import MartletTestSupport
 import MartletTextFormats
 import Testing
 
+@testable import MartletCommandSession
 @testable import MartletCommands
 @testable import MartletKafkaTools
 @testable import MartletObjectStoreGateway
@@ -147,6 +147,18 @@ struct SavedFormsTests {
             let letters = (0..<length).compactMap { _ in alphabet.randomElement(using: &generator) }
             try check(reader, word: String(letters))
         }
+    }
+
+    @Test func aClientsKeyWithAnInvisibleCharacterIsRefused() {
+        let values = ["bootstrap.servers": "a:1", "\u{A0}security.protocol": "SSL"]
+        #expect(throws: ValidationError.self) { try ClientSettings(values: values) }
+        #expect(throws: KafkaError.self) { try KafkaClient.Configuration(properties: values) }
+    }
+
+    @Test func aMisspeltAddressIsNotReplacedByTheDefault() throws {
+        try ClientSettings(values: ["client.id": "a", "batch.size": "1"]).refuseMisspelling(of: "bootstrap.servers")
+        let settings = try ClientSettings(values: ["bootstrap.server": "a:1"])
+        #expect(throws: ValidationError.self) { try settings.refuseMisspelling(of: "bootstrap.servers") }
     }
 
     @Test func aRefusalNamesTheLine() {
