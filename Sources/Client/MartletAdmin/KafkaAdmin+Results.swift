@@ -61,7 +61,7 @@ extension KafkaAdmin {
             public let committed: Int64?
             /// The high watermark; nil if it could not be found out.
             public let end: Int64?
-            /// Their difference. The markers of transactions count too.
+            /// The offsets from the committed one to the last record. Apache Kafka counts to the high watermark.
             public let lag: Int64?
             /// The age of the oldest unread record.
             public let lagTime: Duration?

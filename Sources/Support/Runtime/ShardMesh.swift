@@ -116,9 +116,15 @@ public struct Peers<Part: AnyObject> {
     public func callAll<Value: Sendable>(
         _ work: @escaping @Sendable (Part) -> Value, completion: @escaping ([Value]) -> Void
     ) {
+        callAll(awaiting: { part, reply in reply(work(part)) }, completion: completion)
+    }
+
+    /// The same for a question that a shard may answer later.
+    public func callAll<Value: Sendable>(
+        awaiting work: @escaping @Sendable (Part, _ reply: @escaping (Value) -> Void) -> Void,
+        completion: @escaping ([Value]) -> Void
+    ) {
         let gathered = ResultCollector<Value>(count: count(), completion: completion)
-        for shard in 0..<count() {
-            call(ShardIndex(shard), { part, reply in reply(work(part)) }, completion: { gathered.put($0, at: shard) })
-        }
+        for shard in 0..<count() { call(ShardIndex(shard), work, completion: { gathered.put($0, at: shard) }) }
     }
 }

@@ -24,6 +24,12 @@ public struct SkippedOffsets: Sendable, Equatable {
     /// The start and the end of each range, as DescribeUsage has them.
     package var bounds: [Int64] { ranges.flatMap { [$0.lowerBound, $0.upperBound] } }
 
+    /// These offsets together with others that are known to have no record.
+    package func adding(_ others: [Range<Int64>]) -> SkippedOffsets {
+        guard !others.isEmpty else { return self }
+        return SkippedOffsets(Array(RangeSet(ranges + others).ranges))
+    }
+
     /// How many of the offsets from `start` to before `end` were skipped.
     package func skippedCount(from start: Int64, to end: Int64) -> Int64 {
         guard start < end else { return 0 }

@@ -183,7 +183,7 @@ def test_new_records_without_timestamps_are_neither_trimmed_nor_skipped(own):
     assert "deleted 0 records" in own.run(f"topic trim {topic} --before 7d").stdout
     moves = own.objects(f"group reset-offsets g{topic} --topic {topic} --by-duration 7d")
     assert {move["to"] for move in moves} == {0}
-    assert "deleted 1 record " in own.run(f"topic trim {topic} --before 2200-01-01T00:00:00Z").stdout
+    assert "deleted up to 1 record " in own.run(f"topic trim {topic} --before 2200-01-01T00:00:00Z").stdout
 
 
 def test_a_trim_by_time_keeps_a_new_record_behind_an_old_one(cli):
@@ -204,21 +204,21 @@ def test_a_trim_by_time_checks_all_records_if_the_broker_ignores_write_times(cli
     producer.begin_transaction()
     producer.produce(topic, "before a marker", partition=0)
     producer.commit_transaction(30)
-    wait_until(lambda: "would delete 5 records" in cli.run(f"topic trim {topic} --all --dry-run").stdout)
+    wait_until(lambda: "would delete up to 5 records" in cli.run(f"topic trim {topic} --all --dry-run").stdout)
 
     # The first range ends with an old record, and the second one with the transaction's marker.
     future = "2200-01-01T00:00:00Z"
     for time in ("7d", future):
         refusal = cli.run(f"topic trim {topic} --before {time}", status=1).stderr
         assert "has records without a timestamp" in refusal and "--before-offset" in refusal
-    assert "deleted 2 records" in cli.run(f"topic trim {topic} --before-offset 2 --partition 0").stdout
-    assert "deleted 3 records" in cli.run(f"topic trim {topic} --before {future}").stdout
+    assert "deleted up to 2 records" in cli.run(f"topic trim {topic} --before-offset 2 --partition 0").stdout
+    assert "deleted up to 3 records" in cli.run(f"topic trim {topic} --before {future}").stdout
 
 
 def test_trim(cli):
     topic = cli.topic(*numbered(10))
     assert "ends at offset 3" in cli.run(f"topic trim {topic} --before-offset 4", status=1).stderr
-    assert "would delete 10 records" in cli.run(f"topic trim {topic} --all --dry-run").stdout
+    assert "would delete up to 10 records" in cli.run(f"topic trim {topic} --all --dry-run").stdout
     with cli.terminal(f"topic trim {topic} --all") as command:
         command.read_until("[y/N]")
         os.write(command.master, b"\n")
@@ -228,7 +228,7 @@ def test_trim(cli):
     ]
     cli.run(f"topic trim {topic} --before 2020-01-01T00:00:05Z")
     assert cli.words(f"consume {topic} --last 10") == ["5", "7", "8", "9"]
-    assert "deleted 4 records" in cli.run(f"topic trim {topic} --all").stdout
+    assert "deleted up to 4 records" in cli.run(f"topic trim {topic} --all").stdout
 
 
 def test_filters_decode_and_plain_output_suggests_it(own):

@@ -201,7 +201,7 @@ def test_a_topic_is_created_changed_trimmed_and_deleted(console, site, name, bot
         console.click("Preview")
         console.shows(f"Up to {deleted} records")
         console.confirm("Delete records")
-        expect(console.stat("Records")).to_have_text(str(left))
+        expect(console.stat("Offsets")).to_have_text(str(left))
 
     console.begin("Delete", {"Type its name to confirm": "another"})
     expect(console.dialog.locator("input:invalid")).to_have_count(1)
@@ -392,7 +392,7 @@ def test_the_live_tail_resumes_without_a_gap_and_is_bounded(console, site, name)
     site.produce(name, orders(2000))
     site.call("topic", "trim", name, "--before-offset", "10")
     console.click("Resume")
-    console.shows("1,997 records", "Deleted before they could be shown: 6 records")
+    console.shows("1,997 records", "Deleted before they could be shown: up to 6 records")
     expect(console.records).to_have_count(500)
 
 
@@ -581,7 +581,7 @@ def test_the_trend_counts_partitions_without_a_commit(console, site, name):
     console.inspect("40 + 500 without a commit", "rising")
     console.open("groups", name)
     console.inspect("40 + 500 without a commit", "rising", f"no offset in {name} (1)")
-    assert "the lag leaves out 500 records" in site.call("group", "describe", name)
+    assert "the lag leaves out up to 500 records" in site.call("group", "describe", name)
 
     console.begin("Reset offsets", {"Move to": "An offset", "Offset": "999"})
     console.click("Preview")
@@ -622,7 +622,7 @@ def test_a_group_is_reset_and_deleted(console, site, name, both_ways):
     for values, effect, lag in (
         ({"Move to": "The beginning"}, "reads 10 again", 10),
         ({"Move to": "An offset", "Offset": "4"}, "skips 4", 6),
-        ({"Move to": "A relative offset", "Records": "-1", "Topic": name, "Partitions": "0"}, "reads 1 again", 7),
+        ({"Move to": "A relative offset", "Offsets": "-1", "Topic": name, "Partitions": "0"}, "reads 1 again", 7),
         ({"Move to": "A time", "Time": "2020-01-01 09:08"}, "skips 5", 2),
         ({"Move to": "The end"}, "skips 2", 0),
     ):

@@ -41,7 +41,7 @@ def test_the_overview_leads_to_the_time_at_which_a_lag_began(console):
     console.page.reload()
     console.inspect("Groups that are behind", "500 records, no members")
     console.follow("billing")
-    console.inspect("The lag began between", "It had reached 500 records", "is not back to normal")
+    console.inspect("The lag began between", "It had reached 500 offsets", "is not back to normal")
     console.page.set_viewport_size({"width": 390, "height": 800})
     zone = console.main.locator("figcaption small").first
     assert zone.evaluate("zone => zone.offsetHeight < 2 * parseFloat(getComputedStyle(zone).fontSize)"), "one line"
@@ -62,7 +62,7 @@ def test_a_stuck_group_is_shown_with_its_offset(console):
         consumer.commit(offsets=[TopicPartition("orders", 0, 3)], asynchronous=False)
         wait_until(lambda: Api(site.brokers[0]).get("/groups/billing").get("stuck"))
         console.open()
-        console.inspect("Groups that are behind", "stuck at offset 3 of orders-0 · 7 records")
+        console.inspect("Groups that are behind", "stuck at offset 3 of orders-0 · 7 offsets")
         console.open("groups")
         console.shows("stuck at offset 3 of orders-0")
         console.follow("billing")
@@ -87,7 +87,7 @@ def test_last_nights_lag_is_told_in_local_time(console):
     console.open("groups", "billing")
     console.shows(
         "The lag began between 23:40 and 23:45 yesterday.",
-        "It peaked with 12,000 records at 03:00 today, and was back to normal at 04:00.",
+        "It peaked with 12,000 offsets at 03:00 today, and was back to normal at 04:00.",
         "Where the line has a gap",
     )
 

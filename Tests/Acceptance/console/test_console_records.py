@@ -131,7 +131,7 @@ def test_text_ignores_case_unless_told(console):
 def test_the_first_row_is_near_the_top_of_a_phone(console):
     console.page.set_viewport_size(PHONE)
     console.open("topics", "orders")
-    expect(console.stat("Records")).to_have_text("900")
+    expect(console.stat("Offsets")).to_have_text("900")
     assert console.records.first.bounding_box()["y"] < 330
     console.unfold_filters()
     search(console, {"Filter": FAILED_ABOVE_500, "Partitions": "0"})

@@ -628,4 +628,5 @@ def test_a_marker_is_not_called_a_waiting_record(make_broker):
     for command in ("explain", "describe"):
         text = ok(broker, "group", command, "billing")
         assert "1 record waits" in text
-        assert "lag of orders-0 consists only of transaction markers" in text
+    described = json.loads(ok(broker, "group", "describe", "billing", "--json"))
+    assert [row["lag"] for row in described["partitions"]] == [0, 1]

@@ -5,6 +5,7 @@ import json
 import time
 
 import pytest
+from confluent_kafka import Consumer
 from confluent_kafka.admin import AdminClient, NewPartitions
 
 from testkit import cli, clusters, groups, queues
@@ -59,7 +60,7 @@ def test_the_history_says_when_a_lag_began_and_survives_a_crash(make_broker):
     assert measured(before).items() <= measured(after).items()
     assert None in column(after["samples"], "lag")[:-1], "the time without a broker is a gap"
     text = cli.call(broker, "group", "describe", "billing")
-    assert "the lag began between" in text and "peaked with 100 records" in text
+    assert "the lag began between" in text and "peaked with 100 offsets" in text
     described = json.loads(cli.call(broker, "group", "describe", "billing", "--json", "--history"))
     assert described["lagHistory"]["episodes"][0] == episode
 
@@ -78,6 +79,20 @@ def test_the_history_counts_the_records_of_an_added_partition(make_broker):
     await_lag(api, "billing", 7)
     groups.commit(broker, "billing", {("orders", 1): 9})
     await_lag(api, "billing", 1)
+
+
+def test_a_running_group_does_not_lag_where_it_began_at_the_end(make_broker):
+    broker = make_broker(settings=SETTINGS | FAST).start()
+    api = Api(broker)
+    api.create("orders", 2)
+    api.produce("orders", *[{"value": "x", "partition": 1}] * 10)
+    groups.commit(broker, "billing", {("orders", 0): 0})
+    await_lag(api, "billing", 10)
+    consumer = Consumer({"bootstrap.servers": broker.address, "group.id": "billing", "enable.auto.commit": False})
+    with contextlib.closing(consumer):
+        consumer.subscribe(["orders"])
+        wait_until(lambda: consumer.poll(0.1) or consumer.assignment())
+        await_lag(api, "billing", 0)
 
 
 @pytest.mark.nightly

@@ -145,7 +145,7 @@ def test_a_refused_trim_deletes_nothing_and_its_dry_run_says_so(make_broker):
 
     for mode in "--dry-run", "--yes":
         assert "t-1 is younger" in run(broker, "topic", "trim", "t", "--all", mode, status=1).stderr
-    assert "would delete 1 record" in call(broker, "topic", "trim", "t", "--all", "--partition", "0", "--dry-run")
+    assert "would delete up to 1 record" in call(broker, "topic", "trim", "t", "--all", "--partition", "0", "--dry-run")
     assert mirrors.start(broker, "t") == 0
 
 

@@ -243,7 +243,7 @@ def test_a_job_that_is_deleted_before_its_letter_is_counted(team):
     team.call("topic", "trim", team.name, "--all", "--yes")
     team.grant("write", team.dlq)
     team.await_letters(None)
-    wait_until(lambda: "has deleted 1 record" in team.call("group", "describe", team.name))
+    wait_until(lambda: "has deleted up to 1 record" in team.call("group", "describe", team.name))
 
 
 @nightly

@@ -452,7 +452,7 @@ def test_deleted_jobs_are_reported(broker, queue):
     queue.call("topic", "trim", "jobs", "--before-offset", "3", "--yes")
     assert numbers(take(broker, 1)) == [4]
     wait_until(lambda: (state(queue)["deleted"], state(queue)["scheduled"]) == (3, 1))
-    assert "has deleted 3 records" in queue.call("group", "describe", "workers")
+    assert "has deleted up to 3 records" in queue.call("group", "describe", "workers")
     assert "\nmartlet_share_deleted_records_total 3\n" in queues.metrics(broker)
 
 

@@ -148,7 +148,7 @@ def test_deleted_jobs_are_reported_although_no_worker_has_ever_run(broker):
     add(broker, range(3), timestamp=now_ms() - 15 * DAY_MS)
     wait_until(lambda: 'martlet_sharegroup_deleted_records_total{consumergroup="workers"} 3' in metrics(broker))
     assert "martlet_share_deleted_records_total 3" in metrics(broker)
-    assert "has deleted 3 records" in call(broker, "group", "describe", "workers")
+    assert "has deleted up to 3 records" in call(broker, "group", "describe", "workers")
     assert "queue.deleted" in findings(broker)
     call(broker, "group", "reset-offsets", "workers", "--all-topics", "--to-current", "--execute")
     assert "queue.deleted" not in findings(broker)

@@ -108,7 +108,7 @@ def test_a_rule_for_the_longest_retention_ends_the_wait(broker):
     assert start_of(broker, "jobs") == 0
     call(broker, "config", "set", "--broker", "default", "martlet.topic.policy.max.retention.ms=14d")
     wait_until(lambda: start_of(broker, "jobs") == 3)
-    assert "has deleted 3 records" in call(broker, "group", "describe", "workers")
+    assert "has deleted up to 3 records" in call(broker, "group", "describe", "workers")
 
 
 def partition_not_led_by(broker, node):

@@ -217,7 +217,7 @@ def test_the_jobs_that_the_default_start_skips_are_reported_until_a_reset(broker
     call(broker, "config", "set", "--group", "chosen", "share.auto.offset.reset=latest")
     wait_until(lambda: begin("late") and begin("chosen"))
     assert (skipped("late"), skipped("chosen"), skipped("workers")) == ([3], [0], [0])
-    assert "has skipped 3 earlier records" in call(broker, "group", "describe", "late")
+    assert "has skipped up to 3 earlier records" in call(broker, "group", "describe", "late")
     call(broker, *"group reset-offsets late --all-topics --to-current --execute".split())
     assert skipped("late") == [0]
 
@@ -227,7 +227,7 @@ def test_a_share_consumer_says_why_records_do_not_come(broker):
     add(broker, range(3))
     transaction = http_api.open_transaction(broker, "open", "jobs", [{"value": "3"}])
     with Terminal("consume", "jobs", "--share", "--group", "late", "--bootstrap", broker.address) as consumer:
-        consumer.read_until("has skipped 3 earlier records")
+        consumer.read_until("has skipped up to 3 earlier records")
         consumer.read_until("an open transaction holds jobs-0 back from offset 3")
     transaction.abort_transaction(30)
 

@@ -216,7 +216,7 @@ def test_counts_leave_out_the_skipped_offsets(original, restore):
     assert [(group["lag"], group["uncommitted"]) for group in api.items("/groups")] == [(7, 0)]
     assert queues.numbers(api.search("orders", filter="offset >= 0", order="newest")) == list(range(13, -1, -1))
     assert "the whole of 2 partitions" in call(restored, "topic", "analyze", "orders")
-    assert "would delete 14 records" in call(restored, "topic", "trim", "orders", "--all", "--dry-run")
+    assert "would delete up to 14 records" in call(restored, "topic", "trim", "orders", "--all", "--dry-run")
     series = 'kafka_consumergroup_lag_sum{consumergroup="billing",topic="orders"}'
     assert f"{series} 7\n" in wait_for_value(lambda: queues.metrics(restored), lambda text: series in text)
     call(restored, "group", "reset-offsets", "billing", "--topic", "orders:0", "--shift-by", "5", "--execute")

@@ -194,13 +194,14 @@ def test_a_group_does_not_lag_behind_markers_and_aborted_records(make_broker):
     producer.offset_commit(1).done(producer.peer)
     producer.finish(commit=True)
     producer.write("aborted")
-    for lag in (2, 3):
+    # While the transaction is open, its record may still come.
+    for lag in (2, 0):
         wait_until(lambda: re.search(rf"kafka_consumergroup_lag{{.*}} {lag}\n", scrape(http)))
-        assert "kafka_consumergroup_lag_seconds{" not in scrape(http)
+        assert not re.search(r"kafka_consumergroup_lag_seconds{.*} (?!0\n)", scrape(http))
         producer.finish(commit=False)
     producer.write("unread")
     producer.finish(commit=True)
-    wait_until(lambda: "kafka_consumergroup_lag_seconds{" in scrape(http))
+    wait_until(lambda: re.search(r"kafka_consumergroup_lag_seconds{.*} (?!0\n)", scrape(http)))
 
 
 def test_the_topic_of_the_coordinators_can_neither_grow_nor_go(broker):

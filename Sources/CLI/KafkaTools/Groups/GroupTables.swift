@@ -78,7 +78,7 @@ enum GroupTables {
         }
         table.add("CURRENT-OFFSET", .fixed(15)) { $0.committed?.offset }
         table.add("LOG-END-OFFSET", .fixed(15)) { $0.end }
-        table.add("LAG", .fixed(15)) { $0.lag }
+        table.add("LAG", .fixed(15)) { $0.lagToEnd }
         table.add("CONSUMER-ID", .atLeast(15)) { $0.member?.id }
         table.add("HOST", .atLeast(15)) { $0.member?.javaHost }
         table.add("CLIENT-ID", .fixed(0)) { $0.member?.clientId }

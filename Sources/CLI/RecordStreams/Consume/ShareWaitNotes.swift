@@ -55,7 +55,7 @@ final class ShareWaitNotes {
         guard count > 0 else { return }
         let reset = session.hint("martlet group reset-offsets \(group.onOneLine) --all-topics --to-earliest --execute")
         session.terminal.warn(
-            "group \(group.onOneLine) began at the end, and has skipped \(counted(count, "earlier record")). "
+            "group \(group.onOneLine) began at the end, and has skipped \(countedByOffsets(count, "earlier record")). "
                 + "To get them, stop its workers and run: \(reset)")
     }
 }

@@ -8,6 +8,8 @@ struct LogSurvey {
     var starts: [TopicPartition: Int64] = [:]
     /// The high watermarks.
     var ends: [TopicPartition: Result<Int64, ClientError>] = [:]
+    /// Only markers and aborted records lie behind these offsets. Kafka's brokers do not tell them.
+    var recordsEnds: [TopicPartition: Int64] = [:]
     /// What follows the group's positions.
     var times = RecordTimes()
 }
@@ -78,9 +80,10 @@ extension LogSurvey {
         _ lookup: Result<DescribeLagResponse.LogPosition, ClientError>, of record: UnreadRecord
     ) -> Bool {
         guard case .success(let log) = lookup, log.logStartOffset >= 0 else { return false }
+        if log.recordsEnd >= 0 { recordsEnds[record.partition] = log.recordsEnd }
         if record.offset < 0 {
             starts[record.partition] = log.logStartOffset
-        } else if record.offset < log.highWatermark {
+        } else if record.offset < recordsEnds[record.partition, default: log.highWatermark] {
             guard log.hasRecord, log.isOnDisk else { return false }
             if log.timestamp >= 0 { times.timestamps[record.partition] = log.timestamp }
         }

@@ -275,7 +275,7 @@ extension DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGro
                         longestWaitMs: $0.longestWaitMs < 0 ? nil : $0.longestWaitMs, skipped: $0.skippedCount)
                 }
                 found[TopicPartition(topic: topic.topicName, partition: row.partitionIndex)] = ShareProgress(
-                    start: row.startOffset, lag: row.lag < 0 ? nil : row.lag, details: details)
+                    start: row.startOffset, lag: row.lag < 0 ? nil : row.lag &- row.trailingCount, details: details)
             }
         }
         return found

@@ -26,10 +26,19 @@ package struct GroupReport: Equatable {
         /// In a share group, whose start offset takes the place of the committed one.
         package var share: ShareProgress?
         var skipped = SkippedOffsets()
+        /// Only markers and aborted records lie behind this offset; nil if the leader does not say.
+        var recordsEnd: Int64?
 
-        /// The number of unread records; nil if unknown. Below 0 if the committed offset is beyond the log's end,
+        /// The offsets up to the last unread record; nil if unknown. Below 0 if the committed offset is beyond the log's end,
         /// because the topic was deleted and created again.
         package var lag: Int64? {
+            guard share == nil, let lag = lagToEnd, lag > 0 else { return lagToEnd }
+            guard let committed, let end, let recordsEnd else { return lag }
+            return lag - skipped.recordCount(from: max(committed.offset, recordsEnd), to: end)
+        }
+
+        /// The lag as Kafka's tools count it: up to the high watermark.
+        package var lagToEnd: Int64? {
             guard share == nil, let committed, let end else { return share?.lag }
             let (lag, overflow) = end.subtractingReportingOverflow(committed.offset)
             return overflow ? nil : lag - skipped.skippedCount(from: committed.offset, to: end)
@@ -39,7 +48,7 @@ package struct GroupReport: Equatable {
         /// reads depends on its `auto.offset.reset`, which brokers do not know.
         package var uncommitted: Int64? {
             guard committed == nil, let start, let end else { return nil }
-            return skipped.recordCount(from: start, to: end)
+            return skipped.recordCount(from: start, to: min(recordsEnd ?? end, end))
         }
 
         /// The age of the oldest unread record in milliseconds; 0 if there is none, nil if unknown.
@@ -67,7 +76,8 @@ package struct GroupReport: Equatable {
         _ description: GroupDescription, committed: [TopicPartition: GroupOffset],
         starts: [TopicPartition: Int64], ends: [TopicPartition: Result<Int64, ClientError>],
         oldestUnread: [TopicPartition: Int64], withoutRecords: Set<TopicPartition> = [],
-        shares: [TopicPartition: ShareProgress] = [:], skipped: SkippedOffsetsByPartition = .init(), now: WallTime
+        shares: [TopicPartition: ShareProgress] = [:], skipped: SkippedOffsetsByPartition = .init(),
+        recordsEnds: [TopicPartition: Int64] = [:], now: WallTime
     ) {
         self.description = description
         unknownEnds = ends.compactMapValues { if case .failure(let error) = $0 { error } else { nil } }
@@ -82,7 +92,7 @@ package struct GroupReport: Equatable {
                 end: try? ends[partition]?.get(), oldestUnread: oldestUnread[partition],
                 isLagWithoutRecords: withoutRecords.contains(partition),
                 member: description.kind == .share ? nil : readers[partition], share: shares[partition],
-                skipped: skipped[partition])
+                skipped: skipped[partition], recordsEnd: recordsEnds[partition])
         }
         let own = Set(committed.keys).union(readers.keys)
         rows = own.sorted().map(row)
@@ -205,7 +215,8 @@ extension GroupAdmin {
                 GroupReport(
                     description, committed: committed, starts: logs.starts, ends: logs.ends,
                     oldestUnread: logs.times.timestamps, withoutRecords: logs.times.withoutRecords, shares: shares,
-                    skipped: client.metadata.skippedOffsets(of: logs.ends.keys), now: client.loop.wallTime))
+                    skipped: client.metadata.skippedOffsets(of: logs.ends.keys), recordsEnds: logs.recordsEnds,
+                    now: client.loop.wallTime))
         }
     }
 }

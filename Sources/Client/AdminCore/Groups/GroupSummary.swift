@@ -10,7 +10,7 @@ package struct GroupSummary {
     package let group: ListedGroup
     /// The topics in which it has offsets, sorted.
     package let topics: [String]
-    /// The unread records in partitions with a committed offset; nil if there is no offset, or the end of a log is unknown.
+    /// The offsets up to the last unread records, in partitions with a committed offset; nil if there is no offset, or the end of a log is unknown.
     package let lag: Int64?
     /// The records that `lag` leaves out: those of the partitions without a committed offset, in the topics that the
     /// group has offsets in or that are assigned to its members. It is nil if the end of a log is unknown.
@@ -103,7 +103,7 @@ private struct GroupPositions {
             for row in topic.partitions where row.committedOffset >= 0 {
                 let partition = TopicPartition(topic: topic.name, partition: row.partitionIndex)
                 let extent = extents?[row.partitionIndex]
-                let lag = extent.map { $0.skipped.recordCount(from: row.committedOffset, to: $0.end) }
+                let lag = extent.map { $0.lag(from: row.committedOffset) }
                 body(UnreadRecord(partition: partition, offset: row.committedOffset), lag)
             }
         }
@@ -119,8 +119,8 @@ private struct GroupPositions {
             guard let log = logs[topic], log.partitions.count == log.partitionCount else { return nil }
             let indexes = committed[topic] ?? []
             guard indexes.count < log.partitionCount else { continue }
-            total &+= log.partitions.values.sum(\.records)
-            total &-= indexes.sum { log.partitions[$0]?.records ?? 0 }
+            total &+= log.partitions.values.sum { $0.lag(from: $0.start) }
+            total &-= indexes.compactMap { log.partitions[$0] }.sum { $0.lag(from: $0.start) }
         }
         return total
     }

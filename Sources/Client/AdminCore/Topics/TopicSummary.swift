@@ -19,6 +19,11 @@ package struct TopicSummary {
         /// The first offset on the leader's disk; nil unless the topic is tiered.
         package var localStart: Int64?
         package var skipped = SkippedOffsets()
+        /// Only markers and aborted records lie behind this offset; nil if that is the end, or not known.
+        var recordsEnd: Int64?
+
+        /// Counts the offsets from this one to the last record.
+        func lag(from offset: Int64) -> Int64 { skipped.recordCount(from: offset, to: recordsEnd ?? end) }
 
         /// Offsets in the log. Compaction and transactions leave fewer records.
         package var records: Int64 { skipped.recordCount(from: start, to: end) }
@@ -78,6 +83,7 @@ extension TopicSummary {
             var extent = Extent(start: row.startOffset, end: row.endOffset, size: row.size)
             if row.remoteSize >= 0 { extent.remoteSize = row.remoteSize }
             if row.localStartOffset >= 0 { extent.localStart = row.localStartOffset }
+            if row.recordsEnd >= 0 { extent.recordsEnd = row.recordsEnd }
             extent.skipped = SkippedOffsets(bounds: row.skippedOffsets)
             return (row.partitionIndex, extent)
         }

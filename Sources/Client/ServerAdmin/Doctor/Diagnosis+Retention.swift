@@ -39,7 +39,7 @@ extension Diagnosis {
         if queue.deletedCount > 0 {
             find(
                 .warning, "queue.deleted",
-                "share group \(group) has lost up to \(counted(queue.deletedCount, "job")) that it had not finished",
+                "share group \(group) has lost \(countedByOffsets(queue.deletedCount, "job")) that it had not finished",
                 why: "Retention or a trim has deleted them. They have no dead letters, and cannot be retried.",
                 fix: """
                     write them again, and raise the topic's retention. To clear this report, stop the workers and run \

@@ -30,8 +30,10 @@ extension TopicAnalysis {
         if !rest.unavailable.isEmpty {
             sentences.append("Partitions without a leader are left out: \(named(rest.unavailable.map { "\($0)" })).")
         }
-        if heldBack > 0 { sentences.append("An open transaction holds back up to \(counted(heldBack, "record")).") }
-        if deleted > 0 { sentences.append("Deleted before they could be read: \(counted(deleted, "record")).") }
+        if heldBack > 0 { sentences.append("An open transaction holds back \(countedByOffsets(heldBack, "record")).") }
+        if deleted > 0 {
+            sentences.append("Deleted before they could be read: \(countedByOffsets(deleted, "record")).")
+        }
         return sentences
     }
 }

@@ -15,6 +15,18 @@ public struct GroupCounts: Sendable, Equatable {
     public init() {}
 }
 
+/// Where a log ends for its readers.
+public struct LogEnds: Sendable {
+    public let highWatermark: Int64
+    /// Only markers and aborted records lie behind this offset.
+    let recordsEnd: Int64
+
+    public init(highWatermark: Int64, recordsEnd: Int64) {
+        self.highWatermark = highWatermark
+        self.recordsEnd = recordsEnd
+    }
+}
+
 /// The measured values of one group.
 public struct MeasuredGroup: Sendable {
     /// A partition for which the group has an offset, or which a member reads.
@@ -26,13 +38,15 @@ public struct MeasuredGroup: Sendable {
         /// For a share group. One slow job holds its start offset back, so that offset says little about its lag.
         public var backlog: ShareBacklog?
         var skipped = SkippedOffsets()
+        /// Whether aborted records are jobs for this share group.
+        var readsAborted = false
 
-        /// The number of unread records; nil without a committed offset.
-        public func lag(logEnd: Int64) -> Int64? {
+        /// The offsets up to the last unread record; nil without a committed offset.
+        public func lag(in log: LogEnds) -> Int64? {
             guard let committed else { return nil }
             // The committed offset and the log's end were read at different times, and clients may commit any number.
             let position = max(0, backlog?.nextOffset ?? committed)
-            return skipped.recordCount(from: position, to: logEnd) &+ (backlog?.earlierCount ?? 0)
+            return countOffsets(from: position, in: log) &+ (backlog?.earlierCount ?? 0)
         }
     }
 
@@ -93,6 +107,7 @@ extension GroupMachine {
             partition.backlog = MeasuredGroup.ShareBacklog(
                 firstOffset: state.hasDeferredRecords ? state.lagStartOffset : state.startOffset,
                 nextOffset: state.nextOffset, earlierCount: state.unfinishedCount)
+            partition.readsAborted = store.rules.settings(of: name, kind: .share).readsAborted
             measured.partitions.append(partition)
         }
         // A redrive's offset stays at the first unsent letter, however many behind it were sent, so it gives no lag.

@@ -39,6 +39,8 @@ public struct GroupRules: Sendable {
         public var heartbeatInterval: Int64
         public var sessionTimeout: Int64
         public var assignmentInterval: Int64
+        /// Whether a share group gets the records of aborted transactions.
+        var readsAborted = false
         // Only streams groups have the rest.
         public var initialDelay: Int64 = 0
         public var standbyCount: Int64 = 0
@@ -59,6 +61,7 @@ public struct GroupRules: Sendable {
                 heartbeatInterval = settings[.shareHeartbeatIntervalMs]
                 sessionTimeout = settings[.shareSessionTimeoutMs]
                 assignmentInterval = settings[.shareAssignmentIntervalMs]
+                readsAborted = settings[.shareIsolationLevel] == "read_uncommitted"
             case .streams:
                 heartbeatInterval = settings[.streamsHeartbeatIntervalMs]
                 sessionTimeout = settings[.streamsSessionTimeoutMs]

@@ -9,12 +9,11 @@ public struct LagSampling: Sendable {
     public struct LogBounds: Sendable {
         /// nil if the leader runs an earlier build, which does not report it.
         let start: Int64?
-        /// The high watermark.
-        let end: Int64
+        let ends: LogEnds
 
-        public init(start: Int64?, end: Int64) {
+        public init(start: Int64?, ends: LogEnds) {
             self.start = start
-            self.end = end
+            self.ends = ends
         }
     }
 
@@ -80,7 +79,10 @@ struct LagRecorder {
         for name in sampling.groups {
             // The group may have been deleted while the ends of its logs were looked up.
             guard let group = machine.measure(name) else { continue }
-            let partitions = group.sampledPartitions(topics: store.image.topics)
+            var partitions = group.sampledPartitions(topics: store.image.topics)
+            if partitions.contains(where: { $0.committed == nil }), isRunning(group, in: sampling.slot) {
+                partitions.removeAll { $0.committed == nil }
+            }
             noteLogEnds(of: partitions, for: name, in: sampling)
             let topics = Set(partitions.map(\.topic))
             let topicBytes = topics.reduce(0) { $0 + $1.text.utf8.count }
@@ -96,10 +98,17 @@ struct LagRecorder {
         }
     }
 
+    /// A group that runs commits what it reads. Where it has no offset, it has begun at the end or does not read at all.
+    private func isRunning(_ group: MeasuredGroup, in slot: LagSlot) -> Bool {
+        guard group.members == 0 else { return true }
+        let offsets = (store.offsets.groups[group.name] ?? [:]).values.lazy.flatMap(\.values)
+        return offsets.contains { $0.commitTimestamp >= slot.startTime - slot.interval }
+    }
+
     /// That tells for how long a record without a timestamp has waited.
     private func noteLogEnds(of partitions: [MeasuredGroup.Partition], for group: Name, in sampling: LagSampling) {
         for partition in partitions {
-            guard let end = sampling.logs[partition.id]?.end else { continue }
+            guard let end = sampling.logs[partition.id]?.ends.recordsEnd else { continue }
             store.offsets.noteLogEnd(
                 end, of: group, topic: partition.topic, partition: partition.partition, at: sampling.slot.startTime)
         }
@@ -113,9 +122,9 @@ struct LagRecorder {
         for partition in partitions {
             guard let log = logs[partition.id] else { return nil }
             let recordCount = log.start.map {
-                partition.addingSkippedOffsets(from: store.image).recordCount(from: $0, to: log.end)
+                partition.addingSkippedOffsets(from: store.image).countOffsets(from: $0, in: log.ends)
             }
-            guard let lag = partition.lag(logEnd: log.end) ?? recordCount else { return nil }
+            guard let lag = partition.lag(in: log.ends) ?? recordCount else { return nil }
             total = (total ?? 0) &+ lag
         }
         return total
@@ -128,8 +137,8 @@ struct LagRecorder {
 }
 
 extension MeasuredGroup {
-    /// All partitions of the topics in which the group has an offset. One without an offset lags by all its records, or a
-    /// stopped group would show no lag while an added partition fills.
+    /// All partitions of the topics in which the group has an offset. Those without an offset count once the group has
+    /// stopped, or it would show no lag while an added partition fills.
     fileprivate func sampledPartitions(topics: TopicsImage) -> [Partition] {
         var sampled = partitions.filter { $0.committed != nil }
         // A share group has a position in an added partition from the start.

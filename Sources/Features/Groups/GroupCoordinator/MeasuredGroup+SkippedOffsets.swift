@@ -12,6 +12,8 @@ extension MeasuredGroup.Partition {
         return measured
     }
 
-    /// The number of records from `start` to before `end`.
-    public func recordCount(from start: Int64, to end: Int64) -> Int64 { skipped.recordCount(from: start, to: end) }
+    /// Counts the offsets from `start` to the last record that the group would read.
+    public func countOffsets(from start: Int64, in log: LogEnds) -> Int64 {
+        skipped.recordCount(from: start, to: readsAborted ? log.highWatermark : log.recordsEnd)
+    }
 }

@@ -40,7 +40,7 @@ package final class LogInspector {
             for (query, answer) in zip(queries, answers) where answer.errorCode == .none {
                 let start = answer.logStartOffset >= 0 ? answer.logStartOffset : nil
                 let partition = TopicPartition(topic: query.topic, partition: query.partition)
-                bounds[partition] = LagSampling.LogBounds(start: start, end: answer.highWatermark)
+                bounds[partition] = LagSampling.LogBounds(start: start, ends: answer.ends)
             }
             completion(bounds)
         }
@@ -97,6 +97,14 @@ package final class LogInspector {
 
     /// Answers queries about this shard's partitions. One whose record cannot be read gets KAFKA_STORAGE_ERROR.
     private func answerHere(_ queries: [Query], completion: @escaping ([Answer]) -> Void) {
+        let led = queries.compactMap { query -> HostedPartition? in
+            guard case .here(let hosted) = destination(of: query) else { return nil }
+            return hosted
+        }
+        RecordsEndSearch.run(in: led, loop: loop) { [self] in inspect(queries, completion: completion) }
+    }
+
+    private func inspect(_ queries: [Query], completion: @escaping ([Answer]) -> Void) {
         var answers = queries.map { _ in Answer(errorCode: .notLeaderOrFollower) }
         var lookups: [(index: Int, location: RecordLocation)] = []
         for (index, query) in queries.enumerated() {
@@ -106,8 +114,9 @@ package final class LogInspector {
                 answers[index] = Answer(errorCode: .offsetNotAvailable)
                 continue
             }
-            let end = hosted.replica.highWatermark
-            answers[index] = Answer(highWatermark: end, logStartOffset: hosted.log.logStartOffset)
+            let end = hosted.recordsEnd
+            answers[index] = Answer(
+                highWatermark: hosted.replica.highWatermark, logStartOffset: hosted.log.logStartOffset, recordsEnd: end)
             guard query.offset >= 0, query.offset < end else { continue }
             answers[index].isOnDisk = max(query.offset, hosted.log.logStartOffset) >= hosted.log.localStartOffset
             let location = RecordLocation(topicID: hosted.topicID, partition: query.partition, offset: query.offset)
@@ -125,6 +134,11 @@ package final class LogInspector {
             completion(answers)
         }
     }
+}
+
+extension DescribeLagResponse.LogPosition {
+    /// A leader of an earlier version tells only its high watermark.
+    var ends: LogEnds { LogEnds(highWatermark: highWatermark, recordsEnd: recordsEnd < 0 ? highWatermark : recordsEnd) }
 }
 
 extension DescribeLagRequest: BatchedRequest {

@@ -349,6 +349,12 @@ public struct InFlightRecords {
         }
     }
 
+    /// Passes the offsets without a job at which the group stands. Once they are deleted, nobody could tell them from jobs.
+    public mutating func skipNextOffsets(among empty: [Range<Int64>]) {
+        guard let run = empty.last(where: { $0.contains(nextOffset) }) else { return }
+        skip(nextOffset..<run.upperBound)
+    }
+
     /// Skips the offsets that were deleted from the log. Deferred ones among them are counted after the next scans.
     public mutating func skipDeleted(below logStartOffset: Int64, skipped: SkippedOffsets = SkippedOffsets()) {
         if logStartOffset > keys.logStartOffset {
@@ -357,10 +363,10 @@ public struct InFlightRecords {
             schedule.recount(below: logStartOffset)
         }
         guard firstInFlightOffset < logStartOffset else { return }
-        let passedBefore = skipped.recordCount(from: 0, to: nextOffset) - count { _ in true }
+        let unreachedCount = skipped.recordCount(from: nextOffset, to: logStartOffset)
+        let inFlightCount = count { _ in true }
         skip(firstInFlightOffset..<logStartOffset)
-        let passedAfter = skipped.recordCount(from: 0, to: nextOffset) - count { _ in true }
-        deletedCount &+= passedAfter - passedBefore
+        deletedCount &+= unreachedCount + inFlightCount - count { _ in true }
     }
 
     /// Counts records that the log has deleted while they waited for their dead letters, or for a redelivery.

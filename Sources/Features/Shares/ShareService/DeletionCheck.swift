@@ -14,6 +14,8 @@ import MartletRuntime
 /// 1. All workers stop, and the leader drops the idle state.
 /// 2. Retention deletes the jobs that wait.
 /// 3. No metric changes and nothing is logged, until a worker comes back.
+///
+/// It also has the leaders move idle groups past markers and aborted records, which would otherwise count as deleted jobs some day.
 struct DeletionCheck {
     private static let statesPerRound = 1_000
     /// A state that was written within this time is still loaded, or has just been compared with its log.
@@ -45,8 +47,11 @@ struct DeletionCheck {
         // A dead record that blocks its key stays in the state after its deletion, and keeps the start offset low.
         let hasOtherRecords = state.unfinishedCount > 0 || state.scheduledCount > 0
         let firstUnfinished = hasOtherRecords ? state.startOffset : state.nextOffset
+        let nextOffset = state.nextOffset
         environment.router.send(.describe, group: group, partition: key) { [router = environment.router] leader in
-            guard leader.errorCode == .none, firstUnfinished < leader.logStartOffset else { return }
+            guard leader.errorCode == .none else { return }
+            let standsAtNoJob = SkippedOffsets(bounds: leader.emptyOffsets).ranges.contains { $0.contains(nextOffset) }
+            guard firstUnfinished < leader.logStartOffset || standsAtNoJob else { return }
             router.send(.resume, group: group, partition: key) { _ in }
         }
     }

@@ -27,9 +27,7 @@ enum DescribeUsageHandler {
         let respond: (Response) -> Void = context.respondLater()
         let described = ResultCollector<Response.TopicUsage?>(count: entries.count) { [request] rows in
             let topics = rows.compactMap(\.self)
-            monitor.peers.callAll {
-                $0.report(on: topics.map(\.topicId), request: request, owner: owner)
-            } completion: { reports in
+            collectReports(on: topics.map(\.topicId), request: request, owner: owner, from: monitor) { reports in
                 var response = merge(reports, into: topics, context: context)
                 if request.includeRefusedWrites {
                     response.refusedWrites = refusedWrites(in: reports, context: context)
@@ -45,6 +43,18 @@ enum DescribeUsageHandler {
             let isVisible = context.sees(.describe, on: .topic(entry.name))
             described.put(isVisible ? describe(entry) : nil, at: index)
         }
+    }
+
+    private static func collectReports(
+        on topics: [UUID], request: DescribeUsageRequest, owner: Principal?, from monitor: UsageService,
+        completion: @escaping ([UsageService.Report]) -> Void
+    ) {
+        monitor.peers.callAll(
+            awaiting: { (service, reply: @escaping (UsageService.Report) -> Void) in
+                service.findRecordsEnds(in: request.includePartitions ? topics : []) {
+                    reply(service.report(on: topics, request: request, owner: owner))
+                }
+            }, completion: completion)
     }
 
     private static func describe(_ entry: TopicEntry) -> Response.TopicUsage {

@@ -71,6 +71,13 @@ package final class UsageService: ShardService {
         }
     }
 
+    /// Makes the next report's `recordsEnd` exact in the partitions that this shard leads.
+    func findRecordsEnds(in topics: [UUID], completion: @escaping () -> Void) {
+        let routes = topics.lazy.flatMap { [shard] in shard.topics[$0]?.partitions ?? [] }
+        let led = routes.compactMap(\.hosted).filter(\.replica.isLeader)
+        RecordsEndSearch.run(in: led, loop: shard.loop, completion: completion)
+    }
+
     /// Reports what this shard has measured, as far as the request wants it.
     ///
     /// - Parameter owner: whose connections and refused writes are reported; nil for everybody's.
@@ -117,6 +124,7 @@ package final class UsageService: ShardService {
             topic.leaderBytes += row.size
             let skipped = SkippedOffsets(image.remote.skippedOffsets(of: hosted.key))
             row.skippedOffsets = skipped.bounds
+            if withPartitions, hosted.recordsEnd < row.endOffset { row.recordsEnd = hosted.recordsEnd }
             topic.leaderRecords &+= skipped.recordCount(from: row.startOffset, to: row.endOffset)
             if withPartitions { topic.partitions.append(row) }
         }

@@ -97,6 +97,7 @@ extension Log {
         segments.active.stage(batch, indexInterval: configuration.indexIntervalBytes, now: now)
         if header.baseOffset > logEndOffset { staged[group].hasGap = true }
         logEndOffset = header.nextOffset
+        lastRecord.add(header, marker: marker, hasOpenTransactions: !producers.openTransactions.isEmpty)
         if epochs.assign(LeaderEpoch(header.partitionLeaderEpoch), startOffset: header.baseOffset) {
             syncState.dirty.leaderEpochs = true
         }
@@ -225,6 +226,7 @@ extension Log {
             segments.active.revert(to: group.before.tail)
         }
         logEndOffset = oldest.before.logEndOffset
+        lastRecord = RecordsEnd(logEndOffset: logEndOffset)
         precondition(logEndOffset >= writtenOffset, "only batches that are not written are reverted")
         producers.revert(to: oldest.before.transactions)
         epochs = oldest.before.epochs

@@ -44,6 +44,7 @@ public final class Log {
     var epochs: LeaderEpochCache
     @usableFromInline var syncState: SyncState
     var snapshots: SnapshotSchedule
+    var lastRecord: RecordsEnd
 
     var staged: [StagedWrite] = []
     var buffer = WriteBuffer()
@@ -96,6 +97,7 @@ public final class Log {
         producers = recovered.producers
         epochs = recovered.epochs
         snapshots = SnapshotSchedule(recovered)
+        lastRecord = RecordsEnd(logEndOffset: recovered.logEndOffset)
         hasGaps = recovered.hasGaps
         upgradeOffset = recovered.upgradeOffset
         undecidedOffsets = recovered.undecidedOffsets

@@ -28,6 +28,7 @@ extension Log {
         isTruncating = true
         generation += 1
         logEndOffset = cut.end
+        lastRecord = RecordsEnd(logEndOffset: cut.end)
         syncState.truncate(to: cut.end)
         cleanedOffset = min(cleanedOffset, cut.end)
         epochs.truncate(from: cut.end)
@@ -84,6 +85,7 @@ extension Log {
         producers = recovered.producers
         epochs = recovered.epochs
         snapshots = SnapshotSchedule(recovered)
+        lastRecord = RecordsEnd(logEndOffset: recovered.logEndOffset)
         hasGaps = recovered.hasGaps
         upgradeOffset = recovered.upgradeOffset
         undecidedOffsets = recovered.undecidedOffsets

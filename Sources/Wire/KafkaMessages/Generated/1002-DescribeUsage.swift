@@ -305,6 +305,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
         public var remoteSize: Int64 = -1
         public var localStartOffset: Int64 = -1
         public var skippedOffsets: [Int64] = []
+        public var recordsEnd: Int64 = -1
 
         public init() {}
 
@@ -316,6 +317,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             remoteSize: Int64 = -1,
             localStartOffset: Int64 = -1,
             skippedOffsets: [Int64] = [],
+            recordsEnd: Int64 = -1,
         ) {
             self.partitionIndex = partitionIndex
             self.size = size
@@ -324,6 +326,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
             self.remoteSize = remoteSize
             self.localStartOffset = localStartOffset
             self.skippedOffsets = skippedOffsets
+            self.recordsEnd = recordsEnd
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -336,6 +339,7 @@ public struct DescribeUsageResponse: ThrottledResponse {
                 case 0: remoteSize = try field.int64()
                 case 1: localStartOffset = try field.int64()
                 case 8: skippedOffsets = try field.array(compact: true)
+                case 9: recordsEnd = try field.int64()
                 default: return false
                 }
                 return true
@@ -350,7 +354,8 @@ public struct DescribeUsageResponse: ThrottledResponse {
             let hasRemoteSize = remoteSize != -1
             let hasLocalStartOffset = localStartOffset != -1
             let hasSkippedOffsets = !skippedOffsets.isEmpty
-            writer.writeTagCount(hasRemoteSize, hasLocalStartOffset, hasSkippedOffsets)
+            let hasRecordsEnd = recordsEnd != -1
+            writer.writeTagCount(hasRemoteSize, hasLocalStartOffset, hasSkippedOffsets, hasRecordsEnd)
             if hasRemoteSize {
                 let start = writer.beginTaggedField(0)
                 writer.write(remoteSize)
@@ -364,6 +369,11 @@ public struct DescribeUsageResponse: ThrottledResponse {
             if hasSkippedOffsets {
                 let start = writer.beginTaggedField(8)
                 try writer.writeArray(skippedOffsets, compact: true)
+                writer.insertSize(at: start)
+            }
+            if hasRecordsEnd {
+                let start = writer.beginTaggedField(9)
+                writer.write(recordsEnd)
                 writer.insertSize(at: start)
             }
         }

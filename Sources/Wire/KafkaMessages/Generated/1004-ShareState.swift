@@ -136,6 +136,8 @@ public struct ShareStateResponse: KafkaResponse {
         public var topicIds: [UUID] = []
         public var totalBytes: Int64 = -1
         public var usableBytes: Int64 = -1
+        public var recordsEnd: Int64 = -1
+        public var emptyOffsets: [Int64] = []
 
         public init() {}
 
@@ -151,6 +153,8 @@ public struct ShareStateResponse: KafkaResponse {
             topicIds: [UUID] = [],
             totalBytes: Int64 = -1,
             usableBytes: Int64 = -1,
+            recordsEnd: Int64 = -1,
+            emptyOffsets: [Int64] = [],
         ) {
             self.errorCode = errorCode
             self.payload = payload
@@ -163,6 +167,8 @@ public struct ShareStateResponse: KafkaResponse {
             self.topicIds = topicIds
             self.totalBytes = totalBytes
             self.usableBytes = usableBytes
+            self.recordsEnd = recordsEnd
+            self.emptyOffsets = emptyOffsets
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -179,6 +185,8 @@ public struct ShareStateResponse: KafkaResponse {
                 case 2: topicIds = try field.array(compact: true)
                 case 3: totalBytes = try field.int64()
                 case 4: usableBytes = try field.int64()
+                case 5: recordsEnd = try field.int64()
+                case 6: emptyOffsets = try field.array(compact: true)
                 default: return false
                 }
                 return true
@@ -197,7 +205,9 @@ public struct ShareStateResponse: KafkaResponse {
             let hasTopicIds = !topicIds.isEmpty
             let hasTotalBytes = totalBytes != -1
             let hasUsableBytes = usableBytes != -1
-            writer.writeTagCount(hasDivergingOffset, hasDeliveryProblem, hasTopicIds, hasTotalBytes, hasUsableBytes)
+            let hasRecordsEnd = recordsEnd != -1
+            let hasEmptyOffsets = !emptyOffsets.isEmpty
+            writer.writeTagCount(hasDivergingOffset, hasDeliveryProblem, hasTopicIds, hasTotalBytes, hasUsableBytes, hasRecordsEnd, hasEmptyOffsets)
             if hasDivergingOffset {
                 let start = writer.beginTaggedField(0)
                 writer.write(divergingOffset)
@@ -221,6 +231,16 @@ public struct ShareStateResponse: KafkaResponse {
             if hasUsableBytes {
                 let start = writer.beginTaggedField(4)
                 writer.write(usableBytes)
+                writer.insertSize(at: start)
+            }
+            if hasRecordsEnd {
+                let start = writer.beginTaggedField(5)
+                writer.write(recordsEnd)
+                writer.insertSize(at: start)
+            }
+            if hasEmptyOffsets {
+                let start = writer.beginTaggedField(6)
+                try writer.writeArray(emptyOffsets, compact: true)
                 writer.insertSize(at: start)
             }
         }

@@ -304,6 +304,7 @@ public struct DescribeLagResponse: KafkaResponse {
         public var logStartOffset: Int64 = -1
         public var hasRecord: Bool = false
         public var isOnDisk: Bool = false
+        public var recordsEnd: Int64 = -1
 
         public init() {}
 
@@ -314,6 +315,7 @@ public struct DescribeLagResponse: KafkaResponse {
             logStartOffset: Int64 = -1,
             hasRecord: Bool = false,
             isOnDisk: Bool = false,
+            recordsEnd: Int64 = -1,
         ) {
             self.errorCode = errorCode
             self.highWatermark = highWatermark
@@ -321,6 +323,7 @@ public struct DescribeLagResponse: KafkaResponse {
             self.logStartOffset = logStartOffset
             self.hasRecord = hasRecord
             self.isOnDisk = isOnDisk
+            self.recordsEnd = recordsEnd
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -332,6 +335,7 @@ public struct DescribeLagResponse: KafkaResponse {
                 case 0: logStartOffset = try field.int64()
                 case 1: hasRecord = try field.bool()
                 case 2: isOnDisk = try field.bool()
+                case 5: recordsEnd = try field.int64()
                 default: return false
                 }
                 return true
@@ -345,7 +349,8 @@ public struct DescribeLagResponse: KafkaResponse {
             let hasLogStartOffset = logStartOffset != -1
             let hasHasRecord = hasRecord
             let hasIsOnDisk = isOnDisk
-            writer.writeTagCount(hasLogStartOffset, hasHasRecord, hasIsOnDisk)
+            let hasRecordsEnd = recordsEnd != -1
+            writer.writeTagCount(hasLogStartOffset, hasHasRecord, hasIsOnDisk, hasRecordsEnd)
             if hasLogStartOffset {
                 let start = writer.beginTaggedField(0)
                 writer.write(logStartOffset)
@@ -359,6 +364,11 @@ public struct DescribeLagResponse: KafkaResponse {
             if hasIsOnDisk {
                 let start = writer.beginTaggedField(2)
                 writer.write(isOnDisk)
+                writer.insertSize(at: start)
+            }
+            if hasRecordsEnd {
+                let start = writer.beginTaggedField(5)
+                writer.write(recordsEnd)
                 writer.insertSize(at: start)
             }
         }

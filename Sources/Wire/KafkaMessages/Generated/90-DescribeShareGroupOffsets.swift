@@ -233,6 +233,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
         public var errorCode: ErrorCode = .none
         public var errorMessage: String? = nil
         public var details: Details? = nil
+        public var trailingCount: Int64 = 0
 
         public init() {}
 
@@ -244,6 +245,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             errorCode: ErrorCode = .none,
             errorMessage: String? = nil,
             details: Details? = nil,
+            trailingCount: Int64 = 0,
         ) {
             self.partitionIndex = partitionIndex
             self.startOffset = startOffset
@@ -252,6 +254,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             self.errorCode = errorCode
             self.errorMessage = errorMessage
             self.details = details
+            self.trailingCount = trailingCount
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
@@ -264,6 +267,7 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             try cursor.taggedFields { (tag, field) throws(DecodeError) in
                 switch tag {
                 case 10000: details = try field.nullableStructure(version: version)
+                case 10001: trailingCount = try field.int64()
                 default: return false
                 }
                 return true
@@ -278,10 +282,16 @@ public struct DescribeShareGroupOffsetsResponse: ThrottledResponse {
             writer.write(errorCode.rawValue)
             try writer.write(errorMessage, compact: true)
             let hasDetails = details != nil
-            writer.writeTagCount(hasDetails)
+            let hasTrailingCount = trailingCount != 0
+            writer.writeTagCount(hasDetails, hasTrailingCount)
             if hasDetails {
                 let start = writer.beginTaggedField(10000)
                 try writer.writeNullable(details, version: version)
+                writer.insertSize(at: start)
+            }
+            if hasTrailingCount {
+                let start = writer.beginTaggedField(10001)
+                writer.write(trailingCount)
                 writer.insertSize(at: start)
             }
         }

@@ -87,7 +87,7 @@ extension DeadLetterScan {
             text += "\(counted(pendingCount, "dead letter")) not written yet\(cause)\n"
         }
         if skippedCount > 0 {
-            text += "\(counted(skippedCount, "older record")) of \(rest.topic) not read; --all reads them\n"
+            text += "\(countedByOffsets(skippedCount, "older record")) of \(rest.topic) not read; --all reads them\n"
         }
         return letters.isEmpty ? text : text + "\n" + letters.fitted
     }

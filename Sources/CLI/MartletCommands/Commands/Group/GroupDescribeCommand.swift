@@ -12,7 +12,7 @@ struct GroupDescribeCommand: ParsableCommand {
             commandName: "describe",
             abstract: "Show the members, offsets and lag of groups",
             discussion: """
-                The lag is shown as the number of unread records and as the age of the oldest one, by its timestamp. A \
+                The lag is shown as the number of offsets up to the last record, and as the age of the oldest unread one. A \
                 partition without a committed offset has no lag, because brokers do not know the auto.offset.reset of \
                 its reader. Such partitions are counted separately, with all their records. If the end of a partition \
                 is unknown, the command prints an error and ends with status 1.
@@ -108,10 +108,14 @@ extension GroupReport {
         }
         if waitingCount > 0, rows.count > 1 {
             let age = lagMilliseconds.map { ", the oldest for \(Waiting.text($0))" } ?? ""
-            let amount = "\(isLagComplete ? "" : "at least ")\(counted(waitingCount, "record"))"
-            text += "  \(amount) \(waitingCount == 1 ? "waits" : "wait")\(age)\n"
+            text += "  \(waitingText)\(isLagComplete ? "" : " in the partitions whose ends are known")\(age)\n"
         }
         return text + notes
+    }
+
+    /// For example "up to 7 records wait".
+    var waitingText: String {
+        waitingCount == 1 ? "1 record waits" : "\(countedByOffsets(waitingCount, "record")) wait"
     }
 
     /// Sentences about where the group is stuck, and where the lag is not the number of unread records.
@@ -132,7 +136,7 @@ extension GroupReport {
         guard !unassigned.isEmpty else { return nil }
         return """
             \(counted(unassigned.count, "partition")) of the group's topics \(unassigned.count == 1 ? "has" : "have") \
-            neither an offset nor a member: the lag leaves out \(counted(unassigned.sum { $0.uncommitted ?? 0 }, "record"))
+            neither an offset nor a member: the lag leaves out \(countedByOffsets(unassigned.sum { $0.uncommitted ?? 0 }, "record"))
             """
     }
 
@@ -140,7 +144,7 @@ extension GroupReport {
     var uncommittedText: String? {
         let count = rows.count { $0.committed == nil }
         guard count > 0 else { return nil }
-        let records = counted(rows.sum { $0.uncommitted ?? 0 }, "record")
+        let records = countedByOffsets(rows.sum { $0.uncommitted ?? 0 }, "record")
         guard description.kind != .share else {
             return "no start offset yet in \(counted(count, "partition")): the lag leaves out \(records)"
         }

@@ -10,7 +10,7 @@ struct GroupListCommand: ParsableCommand {
             commandName: "list", abstract: "List groups with their lag",
             discussion: """
                 A terminal shows a table; a pipe or a file gets only the names, unless --long is given. The lag is the \
-                number of records after the group's committed offsets. The records of partitions without a committed \
+                number of offsets from the group's commits to the last records. Those of partitions without a committed \
                 offset follow it, as in '7 (+120 without a commit)'. The status is 1 if a lag cannot be found out.
                 """,
             examples: [

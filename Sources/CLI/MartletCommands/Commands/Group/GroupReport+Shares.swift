@@ -109,10 +109,12 @@ extension GroupReport {
         }
         if let warning = row.share?.retentionWarning { notes.append(warning) }
         if details.deleted > 0 {
-            notes.append("the log has deleted \(counted(details.deleted, "record")) that the group had not finished")
+            notes.append(
+                "the log has deleted \(countedByOffsets(details.deleted, "record")) that the group had not finished")
         }
         if details.skipped > 0 {
-            notes.append("the group began at the end, and has skipped \(counted(details.skipped, "earlier record"))")
+            notes.append(
+                "the group began at the end, and has skipped \(countedByOffsets(details.skipped, "earlier record"))")
         }
         if details.dying > 0 {
             let reason = details.problem.map { ": \($0.onOneLine)" } ?? ""

@@ -94,8 +94,10 @@ struct GroupTimeline {
     // MARK: Lag
 
     private func laggards(_ report: GroupReport) -> String {
-        lagging(report) + report.lagNotes.map { "\($0.prefix(1).uppercased())\($0.dropFirst()).\n" }.joined()
+        lagging(report) + report.lagNotes.map { sentenceCased("\($0).\n") }.joined()
     }
+
+    private func sentenceCased(_ text: String) -> String { "\(text.prefix(1).uppercased())\(text.dropFirst())" }
 
     private func lagging(_ report: GroupReport) -> String {
         let behind = report.waitingRows.sorted { ($0.lag ?? 0) > ($1.lag ?? 0) }
@@ -107,8 +109,7 @@ struct GroupTimeline {
                 ? "There are no unread records in partitions with a committed offset.\n"
                 : "There are no unread records.\n"
         }
-        let waits = report.waitingCount == 1 ? "waits" : "wait"
-        var text = "\(counted(report.waitingCount, "record")) \(waits) in \(counted(behind.count, "partition")):\n"
+        var text = sentenceCased("\(report.waitingText) in \(counted(behind.count, "partition")):\n")
         for row in behind.prefix(GroupTimeline.laggardsShown) {
             let age = row.lagMilliseconds(now: report.now).map { ", the oldest for \(Waiting.text($0))" } ?? ""
             let reader =

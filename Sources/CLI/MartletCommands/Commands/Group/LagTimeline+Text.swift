@@ -13,9 +13,9 @@ extension LagTimeline {
         if !episodes.isEmpty {
             lines += episodes.map(sentence)
         } else if lowest == highest {
-            lines.append("the lag stayed at \(counted(highest, "record"))")
+            lines.append("the lag stayed at \(counted(highest, "offset"))")
         } else {
-            lines.append("the lag stayed between \(lowest) and \(counted(highest, "record"))")
+            lines.append("the lag stayed between \(lowest) and \(counted(highest, "offset"))")
         }
         return lines.map { "  \($0)\n" }.joined()
     }
@@ -35,7 +35,7 @@ extension LagTimeline {
         let beginning =
             episode.beganAfter.map { "began between \(timeText($0)) and \(timeText(episode.beganBy))" }
             ?? "began before \(timeText(episode.beganBy))"
-        let peak = "\(counted(episode.peakLag, "record")) at \(timeText(episode.peakTime))"
+        let peak = "\(counted(episode.peakLag, "offset")) at \(timeText(episode.peakTime))"
         guard let end = episode.endedBy else {
             return "the lag \(beginning), had reached \(peak), and is not back to normal"
         }

@@ -95,7 +95,7 @@ struct TopView {
         case .clients: return TextTable(clients: (activity.clients ?? []).prefix(rows))
         case .topics:
             let sizes = SizeColumns(activity.topics.map(\.summary))
-            var table = TextTable(["topic", "records/s", "in/s", "out/s"] + sizes.titles + ["records", ""])
+            var table = TextTable(["topic", "records/s", "in/s", "out/s"] + sizes.titles + ["offsets", ""])
             for row in activity.topics.prefix(rows) {
                 let topic = row.summary
                 let rates = [

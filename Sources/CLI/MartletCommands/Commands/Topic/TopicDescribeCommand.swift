@@ -61,7 +61,7 @@ struct TopicDescribeCommand: ParsableCommand {
         let count = topic.partitions.count
         let head = "\(style.bold(topic.name))  \(counted(count, "partition"))"
         var text = "\(head)  id \(topic.id)\(topic.isInternal ? "  internal" : "")"
-        if let records = found.summary?.records { text += "  \(counted(records, "record"))" }
+        if let records = found.summary?.records { text += "  \(countedByOffsets(records, "record"))" }
         text += found.summary?.size.map { "  \(byteCountText($0))\n" } ?? "\n"
         if let summary = found.summary, let size = summary.remoteSize {
             let point = summary.restorePointAgeMs.map { "the newest complete restore point is \(Waiting.text($0)) old" }
@@ -73,7 +73,7 @@ struct TopicDescribeCommand: ParsableCommand {
 
     private func partitionTable(_ found: TopicDescription) -> TextTable {
         let isTiered = found.summary?.partitions.values.contains { $0.localStart != nil } ?? false
-        let titles = ["partition", "leader", "epoch", "replicas", "in sync", "records", "size", "start", "end"]
+        let titles = ["partition", "leader", "epoch", "replicas", "in sync", "offsets", "size", "start", "end"]
         var table = TextTable(titles + (isTiered ? ["local start", "remote size"] : []), indentation: 2)
         for partition in found.topic.partitions {
             let extent = found.summary?.partitions[partition.index]

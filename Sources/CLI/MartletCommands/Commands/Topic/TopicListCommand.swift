@@ -10,8 +10,8 @@ struct TopicListCommand: ParsableCommand {
             commandName: "list", abstract: "List topics with their sizes",
             discussion: """
                 A terminal shows a table; a pipe or a file gets only the names, unless --long is given. The size is that \
-                of one replica on its disk. Records are counted by offsets: after compaction and with transactions there \
-                are fewer. The status is 1 if a broker does not respond, or a topic's records cannot be counted.
+                of one replica on its disk. After compaction and with transactions, a topic has fewer records than \
+                offsets. The status is 1 if a broker does not respond, or a topic's records cannot be counted.
                 """,
             examples: [
                 Example("all topics", "martlet topic list"),
@@ -49,7 +49,7 @@ struct TopicListCommand: ParsableCommand {
 
     private func table(_ topics: [TopicSummary]) -> String {
         let sizes = SizeColumns(topics)
-        var table = TextTable(["topic", "records"] + sizes.titles + ["partitions", "replicas", ""])
+        var table = TextTable(["topic", "offsets"] + sizes.titles + ["partitions", "replicas", ""])
         for topic in topics {
             let replicas = ["\(topic.partitionCount)", "\(topic.replicationFactor)", topic.trouble]
             table.append([topic.name, Cell.count(topic.records)] + sizes.cells(of: topic) + replicas)

@@ -93,11 +93,12 @@ struct TopicTrimCommand: ParsableCommand {
 
     private func show(_ moves: [OffsetMove], _ session: ClusterSession) {
         func count(_ move: OffsetMove) -> Int64 { move.to - (move.from ?? move.to) - move.skippedCount }
-        var table = TextTable(["partition", "old start", "new start", "records"])
+        var table = TextTable(["partition", "old start", "new start", "offsets"])
         for move in moves {
             table.append(["\(move.partition.partition)", Cell.offset(move.from), "\(move.to)", grouped(count(move))])
         }
-        let summary = "\(dryRun ? "would delete" : "deleted") \(counted(moves.sum(count), "record")) of \(topic)\n"
+        let summary =
+            "\(dryRun ? "would delete" : "deleted") \(countedByOffsets(moves.sum(count), "record")) of \(topic)\n"
         session.write(output.json ? moves.jsonLines : table.fitted + summary)
         session.finish()
     }

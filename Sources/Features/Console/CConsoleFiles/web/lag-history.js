@@ -14,7 +14,7 @@ export function lagHistoryChart(signal, group) {
   const poll = new Poll(signal, request => loadLagHistory(group, request), REFRESH_INTERVAL);
   return chart(signal, poll, {
     title: "Lag in the last 24 hours",
-    series: { Records: "lag" },
+    series: { Offsets: "lag" },
     unit: format.number,
     samples: history => history.samples,
     placeholder: "There is nothing to draw yet.",
@@ -56,7 +56,7 @@ function describeEpisode({ beganAfter, beganBy, peakTime, peakLag, endedBy }, in
     : `between ${range(beganAfter, beganBy, moment, interval)}`;
   // A lag that lasts may have grown since the last sample.
   const verb = endedBy == null ? "had reached" : "peaked with";
-  const peak = `It ${verb} ${format.count(peakLag, "record")} at ${moment(peakTime)}`;
+  const peak = `It ${verb} ${format.count(peakLag, "offset")} at ${moment(peakTime)}`;
   const end = endedBy == null ? "is not back to normal" : `was back to normal at ${moment(endedBy)}`;
   return h("p", h("strong", `The lag began ${beginning}.`), ` ${peak}, and ${end}.`);
 }
@@ -73,7 +73,7 @@ function describeLevel(samples, interval) {
   const highest = Math.max(...lags);
   const level = lowest === highest ? "at" : `between ${format.number(lowest)} and`;
   const since = momentFormatter(interval)(samples[0].time);
-  return h("p", `Since ${since}, the lag has stayed ${level} ${format.count(highest, "record")}.`);
+  return h("p", `Since ${since}, the lag has stayed ${level} ${format.count(highest, "offset")}.`);
 }
 
 /** Returns a function that writes times such as "23:40 yesterday". It names a day once, until the day changes. */

@@ -10,7 +10,7 @@ struct GroupLag: Sendable {
     let partition: Int32
     /// The committed offset; nil if a member reads the partition but the group has committed no offset.
     let offset: Int64?
-    /// The number of unread records; nil if the partition has no leader that responds, or its topic was
+    /// The offsets up to the last unread record; nil if the partition has no leader that responds, or its topic was
     /// deleted. Without a committed offset, all records of the log: only the client knows its `auto.offset.reset`, and
     /// so where it began.
     let lag: Int64?
@@ -48,8 +48,8 @@ extension GroupLag {
             unread = nil
             return
         }
-        guard let committed = measured.committed, let lag = measured.lag(logEnd: bounds.end) else {
-            self.lag = measured.recordCount(from: bounds.start, to: bounds.end)
+        guard let committed = measured.committed, let lag = measured.lag(in: bounds.ends) else {
+            self.lag = measured.countOffsets(from: bounds.start, in: bounds.ends)
             unread = nil
             return
         }
@@ -58,6 +58,7 @@ extension GroupLag {
         let oldest = max(measured.backlog?.firstOffset ?? committed, bounds.start)
         let place = RecordLocation(topicID: bounds.topic, partition: measured.partition, offset: oldest)
         let query = LogInspector.Query(topic: measured.topic.text, partition: measured.partition, offset: oldest)
-        unread = lag > 0 && oldest < bounds.end ? Unread(place: place, end: bounds.end, query: query) : nil
+        let end = bounds.ends.highWatermark
+        unread = lag > 0 && oldest < end ? Unread(place: place, end: end, query: query) : nil
     }
 }

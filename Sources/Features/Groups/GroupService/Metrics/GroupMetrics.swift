@@ -55,7 +55,9 @@ struct GroupMetrics: Sendable {
         writer.begin("kafka_consumergroup_current_offset", .gauge, "The offset that a group reads next in a partition.")
         // -1 if no offset was committed, as in kafka_exporter.
         for lag in lags { writer.sample(lag.offset ?? -1, lag.dimensions) }
-        writer.begin("kafka_consumergroup_lag", .gauge, "Records of a partition that a group has not read.")
+        writer.begin(
+            "kafka_consumergroup_lag", .gauge,
+            "Offsets of a partition that a group has not read, up to its last record.")
         for lag in lags {
             if let records = lag.lag { writer.sample(lag.offset == nil ? -1 : records, lag.dimensions) }
         }
@@ -67,7 +69,7 @@ struct GroupMetrics: Sendable {
         }
         writer.begin(
             "martlet_consumergroup_uncommitted_records", .gauge,
-            "Records of a partition that a member reads but for which the group has committed no offset.")
+            "Offsets of a partition that a member reads but for which the group has committed no offset.")
         for lag in lags where lag.offset == nil {
             if let records = lag.lag { writer.sample(records, lag.dimensions) }
         }
@@ -98,7 +100,7 @@ struct GroupMetrics: Sendable {
             "kafka_consumergroup_current_offset_sum", .gauge,
             "Sum of a group's committed offsets in all partitions of a topic.")
         for topic in topics { writer.sample(topic.offset, topic.dimensions) }
-        writer.begin("kafka_consumergroup_lag_sum", .gauge, "Records of a topic that a group has not read.")
+        writer.begin("kafka_consumergroup_lag_sum", .gauge, "Sum of a group's lags in all partitions of a topic.")
         for topic in topics {
             if let lag = topic.lag { writer.sample(lag, topic.dimensions) }
         }

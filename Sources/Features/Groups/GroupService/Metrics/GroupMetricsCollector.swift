@@ -83,7 +83,7 @@ final class GroupMetricsCollector {
 
     private func bounds(in answer: LogInspector.Answer, to query: LogInspector.Query) -> (TopicPartition, LogBounds)? {
         guard answer.errorCode == .none, let topic = topics[query.topic] else { return nil }
-        let bounds = LogBounds(topic: topic.id, start: max(answer.logStartOffset, 0), end: answer.highWatermark)
+        let bounds = LogBounds(topic: topic.id, start: max(answer.logStartOffset, 0), ends: answer.ends)
         return (TopicPartition(topic: query.topic, partition: query.partition), bounds)
     }
 

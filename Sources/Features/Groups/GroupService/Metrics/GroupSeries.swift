@@ -12,11 +12,11 @@ struct GroupsReport: Sendable {
     var withoutSeries = 0
 }
 
-/// The log start offset and the high watermark of a log.
+/// Where a log begins and ends.
 struct LogBounds: Sendable {
     let topic: UUID
     let start: Int64
-    let end: Int64
+    let ends: LogEnds
 }
 
 /// Chooses which groups of a shard have series of their own, so that the number of series is limited. A group that was

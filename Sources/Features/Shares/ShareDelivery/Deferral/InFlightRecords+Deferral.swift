@@ -17,6 +17,11 @@ extension InFlightRecords {
     /// Whether a record waits for its time or for its key.
     public var hasDeferredRecords: Bool { !schedule.isEmpty || !keys.isEmpty }
 
+    /// Whether the keys' waiting records are being counted again after a rewind. Until then the lag leaves most of them out.
+    public var lacksCounts: Bool {
+        rewoundCount > 0 && (keys.isRecounting || keys.scheduled.count == 0 && !keys.scheduled.isEmpty)
+    }
+
     /// An estimate of the keys' memory in bytes. It includes the scheduled keys that a new leader is still looking for.
     public var keyBytes: Int {
         let bytesPerQueue = 320
@@ -100,6 +105,7 @@ extension InFlightRecords {
         var scan = scan
         scan.records = scan.records.drop { $0.offset < keys.logStartOffset }
         var missing: Int64 = 0
+        let lackedCounts = lacksCounts
         switch purpose {
         case .newRecords:
             precondition(scan.offsets.lowerBound <= nextOffset, "no record is passed over unseen")
@@ -119,6 +125,7 @@ extension InFlightRecords {
         case .scheduledKeys:
             missing = keys.restoreScheduledKeys(from: scan)
         }
+        if lackedCounts, !lacksCounts { revision += 1 }
         guard missing > 0 else { return }
         if deferralRules.logDeletesRecords { deletedCount &+= missing }
         revision += 1

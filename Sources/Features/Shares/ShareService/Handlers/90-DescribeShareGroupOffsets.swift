@@ -125,15 +125,23 @@ struct DescribeShareGroupOffsetsHandler {
         let isOutdated = hasDiverged || state.startOffset < leader.logStartOffset || state.scheduledCount > 0
         let wall = context.shard.loop.wallTime
         let skipped = SkippedOffsets(context.view.image.remote.skippedOffsets(of: key))
+        let withoutJobs = skipped.adding(SkippedOffsets(bounds: leader.emptyOffsets).ranges)
+        var lacksCounts = false
         if !isLive, isOutdated, var records = try? InFlightRecords(state, now: .zero, wall: wall) {
             if hasDiverged { records.rewind(to: leader.divergingOffset) }
+            lacksCounts = records.lacksCounts
             row.startOffset = records.startOffset
-            records.skipDeleted(below: leader.logStartOffset, skipped: skipped)
+            records.skipDeleted(below: leader.logStartOffset, skipped: withoutJobs)
             records.store(in: &state, now: .zero, wall: wall)
+        } else if state.rewoundCount > 0, let records = try? InFlightRecords(state, now: .zero, wall: wall) {
+            lacksCounts = records.lacksCounts
         }
-        if leader.errorCode == .none {
+        if leader.errorCode == .none, !lacksCounts {
             let neverDelivered = skipped.recordCount(from: state.nextOffset, to: leader.highWatermark)
             row.lag = neverDelivered &+ state.unfinishedCount
+            if leader.recordsEnd >= 0 {
+                row.trailingCount = neverDelivered - skipped.recordCount(from: state.nextOffset, to: leader.recordsEnd)
+            }
         }
         guard includesDetails else { return row }
 
@@ -147,7 +155,7 @@ struct DescribeShareGroupOffsetsHandler {
         details.longestWaitMs =
             context.topics[key.topicID].flatMap { environment.settings.longestWaitMs(in: $0.name) } ?? -1
         if state.beganAtEnd, leader.errorCode == .none, leader.logStartOffset < origin.offset {
-            details.skippedCount = skipped.recordCount(from: leader.logStartOffset, to: origin.offset)
+            details.skippedCount = withoutJobs.recordCount(from: leader.logStartOffset, to: origin.offset)
         }
         if isLive {
             details.deliveryProblem = leader.deliveryProblem

@@ -143,7 +143,9 @@ final class ShareHost {
         let group = Name(operation.groupId)
         switch kind {
         case .describe:
-            completion(describe(hosted, for: group, comparingWith: operation.state))
+            RecordsEndSearch.run(in: [hosted], loop: environment.loop) { [self] in
+                completion(describe(hosted, for: group, comparingWith: operation.state))
+            }
         case .resume:
             guard !awaitsPromotion(group, in: hosted) else { return completion(ShareStateResult()) }
             open(hosted, for: group)?.claim(creating: .nothing)
@@ -186,6 +188,10 @@ final class ShareHost {
         var result = existing(hosted.key, of: group)?.describe() ?? ShareStateResult()
         result.logStartOffset = hosted.log.logStartOffset
         result.highWatermark = hosted.replica.highWatermark
+        if environment.settings.rules(of: group).readsCommitted {
+            result.recordsEnd = hosted.recordsEnd
+            result.emptyOffsets = SkippedOffsets(hosted.log.emptyOffsets(highWatermark: result.highWatermark)).bounds
+        }
         result.divergingOffset = stored?.logHistory?.divergingOffset(in: ReplicaLeaderLog(hosted)) ?? -1
         return result
     }

@@ -287,13 +287,14 @@ final class SharePartition: PartitionSubscriber {
         scheduleTimer()
     }
 
-    /// Admits deferred records, and finishes those that were deleted from the log or are dead and need no letter.
+    /// Admits deferred records, passes markers, and finishes the records that were deleted from the log or are dead and need no letter.
     ///
     /// Any change can leave such records: one that was deleted while it was locked is skipped only after its release.
     /// And each record that is finished may admit the next of its key.
     private func advanceRecords() {
         let logStartOffset = hosted.log.logStartOffset
-        let skipped = SkippedOffsets(environment.view.image.remote.skippedOffsets(of: hosted.key))
+        let empty = rules.readsCommitted ? hosted.log.emptyOffsets(highWatermark: hosted.replica.highWatermark) : []
+        let skipped = SkippedOffsets(environment.view.image.remote.skippedOffsets(of: hosted.key)).adding(empty)
         let needsNoLetters = rules.chosenDeadLetterTopic == "" && deadLetterWriter.state == .idle
         if needsNoLetters { deadLetterWriter.forgetProblem() }
         let deferralRules = deferralRules
@@ -306,6 +307,7 @@ final class SharePartition: PartitionSubscriber {
                 records.admitRecords(now: now, wall: wall, localStartOffset: hosted.log.localStartOffset, rules: rules)
                 let revision = records.revision
                 records.skipDeleted(below: logStartOffset, skipped: skipped)
+                records.skipNextOffsets(among: empty)
                 if needsNoLetters, let reason = records.firstDeadReason {
                     warnIfUndelivered(reason)
                     records.archive(0..<Int64.max)

@@ -58,14 +58,14 @@ struct GroupReportTests {
         #expect(report.lag == 7 && report.uncommitted == 7)
         #expect(
             report.uncommittedText == """
-                3 partitions are read without a committed offset: 7 records to read if auto.offset.reset is earliest, \
+                3 partitions are read without a committed offset: up to 7 records to read if auto.offset.reset is earliest, \
                 none if it is latest
                 """)
         #expect(self.report(committed: [0: 5], ends: [0: 12], readers: [0]).uncommittedText == nil)
         let story = GroupTimeline(group: "billing", history: nil, report: report, command: "")
         #expect(
             story.text(Style(isTerminal: false, environment: [:], width: 80)).contains(
-                "\n3 partitions are read without a committed offset: 7 records"))
+                "\n3 partitions are read without a committed offset: up to 7 records"))
     }
 
     @Test func anEndThatIsNotKnownIsAProblem() {
@@ -106,8 +106,8 @@ struct GroupReportTests {
                   topic   partition  committed  end  lag  behind  member  client  host
                   orders  0          5          12   7    2.0 s   m1      app     127.0.0.1
                   orders  1          -          3    -    -       m1      app     127.0.0.1
-                  7 records wait, the oldest for 2.0 s
-                  1 partition is read without a committed offset: 2 records to read if auto.offset.reset is earliest, \
+                  up to 7 records wait, the oldest for 2.0 s
+                  1 partition is read without a committed offset: up to 2 records to read if auto.offset.reset is earliest, \
                 none if it is latest
 
                 """)

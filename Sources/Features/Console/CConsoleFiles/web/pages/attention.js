@@ -56,7 +56,7 @@ function groupCards({ behind, deadLetters, problems = [] }) {
 
 function behindRow(group) {
   const members = group.members === 0 && ", no members";
-  const records = group.lag !== null && ` · ${format.count(group.lag, "record")}`;
+  const records = group.lag !== null && ` · ${format.count(group.lag, "offset")}`;
   return h("li", { key: group.group },
     link("groups", group.group),
     h("span", group.stuck ? stuckText(group.stuck) : timeBehind(group), muted(records, members)));

@@ -56,7 +56,7 @@ async function scan(group, signal, progress) {
       found.pendingProblem = page.pendingProblem;
       addReasons(found, page);
       found.letters = [...found.letters, ...page.letters].sort(newestFirst).slice(0, limit);
-      patch(progress, muted(`${format.count(page.remaining, "record")} left to read…`));
+      patch(progress, muted(`${format.count(page.remaining, "offset")} left to read…`));
     }
   } finally {
     patch(progress);
@@ -87,7 +87,7 @@ function content(group, found, selection) {
   const pending = found.pending > 0 && notice("warn",
     `${format.count(found.pending, "dead letter")} not written yet`, found.pendingProblem && `: ${found.pendingProblem}`);
   const coverage = found.skipped > 0 && notice("info",
-    `These figures leave out ${format.count(found.skipped, "older record")} of `, link("topics", found.topic), ". ",
+    `These figures leave out up to ${format.count(found.skipped, "older record")} of `, link("topics", found.topic), ". ",
     h("a", { href: addressWith({ all: true }) }, "Count them too"));
   if (found.reasons.size === 0) {
     return [pending, coverage, empty("No dead letters", "A job appears here when a worker rejects it, or it fails too often.")];

@@ -32,7 +32,7 @@ export function resetGroup(group, topics) {
       row(field("Move to", to), field("Topic", topic)),
       when(to, ["time"], field("Time", input("time", { required: true }), parse.TIME_HINT)),
       when(to, ["offset"], field("Offset", input("offset", { required: true, inputmode: "numeric" }))),
-      when(to, ["shift"], field("Records", input("shift", { required: true }), "A negative number goes back.")),
+      when(to, ["shift"], field("Offsets", input("shift", { required: true }), "A negative number goes back.")),
       when(topic, topics, field("Partitions", input("partition", { placeholder: "All, or 0, 3" }))),
     ],
     read: values => ({

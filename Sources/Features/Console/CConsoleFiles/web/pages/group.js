@@ -63,7 +63,7 @@ export function groupPage(signal, group) {
       offer(right("delete", "group", group), button("Delete", () => deleteGroup(group)))),
     part(signal, poll, data => [summary(data), lagNotices(data), data.type === "share" && queue(data)], needs),
     h("div.charts.lag", lagHistoryChart(signal, group), chart(signal, poll, {
-      title: "Backlog now", series: { Records: "backlog" }, unit: format.number, samples: () => lagHistory(group),
+      title: "Backlog now", series: { Offsets: "backlog" }, unit: format.number, samples: () => lagHistory(group),
       placeholder: "The trend appears while this page is open.",
     })),
     groupTabs(signal, poll, { Topology: tab => topologyPanel(tab, group, needs) }, {
@@ -112,7 +112,7 @@ function lagNotices({ partitions, unassigned = [], problems = [], stuck = [] }) 
       `The committed offset is beyond the end of ${format.topicPartitions(beyondEnd)}. The group may skip new records there.`),
     uncommitted.length > 0 && notice("info",
       `The group has no offset in ${format.topicPartitions(uncommitted)}. `,
-      "The backlog and its trend count all records there, though a group that starts at the end reads fewer."),
+      "The backlog and its trend count all offsets there, though a group that starts at the end reads fewer."),
   ];
 }
 

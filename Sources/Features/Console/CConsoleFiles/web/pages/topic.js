@@ -43,7 +43,7 @@ function summary({ partitions, ...topic }) {
   const faults = { offline: partitions.filter(isOffline).length, underReplicated: partitions.filter(isUnderReplicated).length };
   const backup = { "In bucket": format.bytes(topic.remoteSize), "Backup age": format.duration(topic.restorePointAgeMs) };
   return stats({
-    Records: format.number(topic.records),
+    Offsets: format.number(topic.records),
     Size: format.bytes(topic.size),
     ...(topic.remoteSize == null ? {} : backup),
     Partitions: [format.number(partitions.length), " ", health(faults)],
@@ -82,7 +82,7 @@ function partitionList(signal, poll, topic) {
       column("In sync", "inSync", brokers => format.some(brokers, 9)),
       sortable(numeric("Start offset", "startOffset")),
       sortable(numeric("End offset", "endOffset")),
-      sortable(numeric("Records", "records")),
+      sortable(numeric("Offsets", "records")),
       sortable(numeric("Size", "size", sizes)),
     ],
   });

@@ -15,7 +15,7 @@ const COLUMNS = [
     [link("topics", name), " ", topic.internal && badge("Internal"), health(topic)])),
   sortable(numeric("Partitions", "partitions")),
   numeric("Replicas", "replicationFactor"),
-  sortable(numeric("Records", "records")),
+  sortable(numeric("Offsets", "records")),
   sortable(numeric("Size", "size", sizes)),
   sortable(numeric("Records in", "recordsInPerSecond", format.rate)),
   sortable(numeric("In", "bytesInPerSecond", format.byteRate)),

@@ -114,7 +114,7 @@ export class Coverage {
     return [
       leaderless([...this.#unavailable]),
       heldBack(this.#heldBack),
-      deleted > 0 && notice("warn", `Deleted before the search reached them: ${format.count(deleted, "record")}.`),
+      deleted > 0 && notice("warn", `Deleted before the search reached them: up to ${format.count(deleted, "record")}.`),
       this.#unjudged.notice(),
       missingFields(this.#missingFields),
     ];

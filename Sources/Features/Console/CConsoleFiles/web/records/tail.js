@@ -33,7 +33,7 @@ export function tail(list) {
     state = next;
     lastError = error;
     patch(list.notes, error && list.failure(error), heldBack(heldRanges), unjudged.notice(), missingFields(missingNames),
-      deleted > 0 && notice("warn", `Deleted before they could be shown: ${count(deleted, "record")}.`));
+      deleted > 0 && notice("warn", `Deleted before they could be shown: up to ${count(deleted, "record")}.`));
     draw();
   }
 
