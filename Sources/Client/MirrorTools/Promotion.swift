@@ -38,9 +38,17 @@ package final class Promotion {
     }
 
     /// The status of the chosen topics alone.
+    ///
+    /// A built-in dead-letter topic is chosen with the last mirrored topic of its jobs, since it takes no letters before its promotion.
     private func chosen(_ status: MirrorStatus) -> MirrorStatus {
+        guard !topics.isEmpty else { return status }
+        let staying = Set(status.topics.filter { !$0.isPromoted }.map(\.name)).subtracting(topics)
         var chosen = status
-        chosen.topics.removeAll { !topics.isEmpty && !topics.contains($0.name) }
+        chosen.topics = status.topics.filter { topic in
+            let followsJobs =
+                topic.letterSources.contains(where: topics.contains) && staying.isDisjoint(with: topic.letterSources)
+            return topics.contains(topic.name) || followsJobs
+        }
         return chosen
     }
 
@@ -162,10 +170,12 @@ package final class Promotion {
     // MARK: The promotion
 
     private func promote(after before: MirrorStatus, warnings: [String] = []) {
+        let topics = self.topics.isEmpty ? [] : Set(self.topics).union(before.topics.map(\.name)).sorted()
         session.send(MirrorCommand(.promote, name, topics: topics)) { [self] _ in
             let began = session.eventLoop.now
             session.watch(mirror: name) { [self] all in
-                let status = chosen(all)
+                var status = all
+                status.topics.removeAll { !topics.isEmpty && !topics.contains($0.name) }
                 let open = status.rows.filter { $0.partition.mirroringState != .promoted }.map(\.name)
                 if !open.isEmpty, session.eventLoop.now - began > .seconds(2) {
                     session.report(

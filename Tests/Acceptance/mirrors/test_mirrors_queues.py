@@ -152,6 +152,40 @@ def test_a_letter_without_a_copy_finds_its_mirrored_job(source, target):
     assert "sent 1 record" in call(target, "group", "redrive", "workers", "--execute")
 
 
+def kill_plain_jobs(source, count):
+    """Has a group without a dead-letter topic of its own reject so many jobs."""
+    call(source, "topic", "create", "jobs")
+    call(source, *"group reset-offsets workers --type share --topic jobs --to-earliest --execute".split())
+    add(source, range(count))
+    acknowledge(source, reject=take(source, count))
+    wait_until(lambda: start_offsets(source) == [count])
+
+
+@nightly
+@pytest.mark.parametrize("promoted", [[], ["jobs"]])
+def test_the_built_in_letters_move_with_their_group(source, target, promoted):
+    kill_plain_jobs(source, 2)
+    assert "sent 1 record" in call(source, "group", "redrive", "workers", "--record", "jobs-0@0", "--execute")
+    mirrors.create(source, target, "jobs", "--group", "workers")
+    mirrors.promote(target, *promoted)
+    assert "sent 1 record" in call(target, "group", "redrive", "workers", "--execute")
+    jobs = take(target, 2)
+    assert numbers(jobs) == [0, 1]
+    acknowledge(target, reject=jobs)
+    wait_until(lambda: "would send 2 records" in call(target, "group", "redrive", "workers"))
+
+
+@nightly
+def test_built_in_letters_that_the_source_has_removed_hold_up_no_promotion(source, target):
+    kill_plain_jobs(source, 1)
+    mirrors.create(source, target, "jobs")
+    assert "__share_dlq.workers" in call(target, "topic", "list", "--internal")
+    call(source, "topic", "trim", "__share_dlq.workers", "--all", "--yes")
+    call(source, "group", "delete", "workers", "--yes")
+    wait_until(lambda: "__share_dlq.workers" not in call(target, "topic", "list", "--internal"), seconds=120)
+    assert "promoted 1 topic" in mirrors.promote(target)
+
+
 @nightly
 def test_new_partitions_wait_for_an_ordered_group_of_the_target(source, target):
     call(source, "topic", "create", "jobs")

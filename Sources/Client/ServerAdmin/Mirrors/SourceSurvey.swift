@@ -84,7 +84,8 @@ public struct SourceSurvey {
             let matching = all.filter { patterns.matches($0.name) }
             let shared = Set(matching.filter { $0.type?.lowercased() == "share" }.map(\.name))
             // Without the progress of its redrives, a queue would get the dead jobs again that were sent back before.
-            let progressGroups = Set(shared.map(redriveProgressGroup)).intersection(all.map(\.name))
+            let trackedNames = shared.union(shared.map(BuiltInLetterTopic.name(of:)))
+            let progressGroups = Set(trackedNames.map(redriveProgressGroup)).intersection(all.map(\.name))
             let others = progressGroups.union(matching.map(\.name)).subtracting(shared)
             let configured = orFail(completion) { (names: [String]) in
                 // A share group has its settings before its first worker creates it.

@@ -34,6 +34,12 @@ public struct TopicSelection: Sendable, Equatable {
         return !name.hasPrefix("__") || included.beginning(with: "__").matches(name)
     }
 
+    /// Why the built-in dead-letter topic of a mirrored share group does not come with that group; nil if it does.
+    public func reasonToLeaveOut(lettersIn name: String) -> String? {
+        if excluded.matches(name) { return "\(name) is excluded" }
+        return prefix.isEmpty ? nil : "they name their topics without the prefix, so redrive them at the source"
+    }
+
     /// A line for each of the source's topics that the patterns seem to select, and that is not mirrored.
     public func remarks(on names: some Sequence<String>) -> [String] {
         names.filter { isMatched($0) && !selects($0) }.sorted().map { name in
@@ -47,7 +53,7 @@ public struct TopicSelection: Sendable, Equatable {
 
     private static func isReserved(_ name: String) -> Bool { reservedPrefixes.contains(where: name.hasPrefix) }
 
-    /// The topics of groups, transactions and schemas never match: their contents are mirrored in other ways.
+    /// The topics of groups, their built-in letters, transactions and schemas never match: their contents are mirrored in other ways.
     private func isMatched(_ name: String) -> Bool {
         !TopicName.isInternal(name) && name != TopicSelection.schemasTopic && included.matches(name)
             && !excluded.matches(name)

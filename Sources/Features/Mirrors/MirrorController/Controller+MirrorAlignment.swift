@@ -47,8 +47,11 @@ extension Controller {
         else { return ControllerResult(reply: AlignmentReport()) }
         var alignment = TopicAlignment(
             mirror: mirror, settings: settings, survey: survey, refusedGrowth: refusedGrowth, controller: self)
-        for topic in survey.topics { alignment.align(topic, using: &generator) }
+        for topic in survey.topics where !BuiltInLetterTopic.matches(topic.name) {
+            alignment.align(topic, using: &generator)
+        }
         let groups = ShareGroupAlignment(of: survey.shareGroups, mirror: mirror, controller: alignment.controller)
+        alignment.alignLetterTopics(ofGroups: groups.alignedGroups, using: &generator)
         var allowed = survey
         allowed.groups += groups.alignedGroups
         alignment.remarks += groups.remarks
@@ -119,6 +122,32 @@ private struct TopicAlignment {
         }
     }
 
+    /// Creates the built-in dead-letter topics of these groups, and updates those that are mirrored already.
+    ///
+    /// A mirrored topic takes no letters. So none is created for a group whose name belongs to this cluster's own workers.
+    mutating func alignLetterTopics(ofGroups groups: [String], using generator: inout some RandomNumberGenerator) {
+        removeLetterTopicsThatSourceHasRemoved()
+        let wanted = Set(groups.map(BuiltInLetterTopic.name(of:)))
+        for source in survey.topics where BuiltInLetterTopic.matches(source.name) {
+            let isMirrored = image.topics[source.name].flatMap { image.mirrors.topics[$0.id] }?.mirror == mirror
+            if isMirrored || wanted.contains(source.name) { align(source, using: &generator) }
+        }
+    }
+
+    /// The source's brokers remove such a topic by themselves once it is empty. Its copy would hold up the promotion for ever.
+    ///
+    /// The copy stays if the topics of its jobs are gone too, since the source may have lost them all.
+    private mutating func removeLetterTopicsThatSourceHasRemoved() {
+        let unpromoted = image.mirroredTopics(of: mirror).filter { !$0.mirrored.isPromoted }
+        let sourceIDs = Dictionary(survey.topics.map { ($0.name, $0.id) }) { first, _ in first }
+        let remaining = unpromoted.filter { sourceIDs[$0.mirrored.sourceName].map($0.mirrored.isOfSource) ?? false }
+        let remainingNames = Set(remaining.map(\.topic.name))
+        for (topic, _) in unpromoted where BuiltInLetterTopic.matches(topic.name) {
+            let hasJobTopic = image.sources(ofLettersIn: topic.name).contains(where: remainingNames.contains)
+            if hasJobTopic, !remainingNames.contains(topic.name) { add(controller.removeLetterTopic(topic.id)) }
+        }
+    }
+
     private func checkOrigin(of source: SourceTopic) throws(ControllerError) {
         if settings.topics.closesLoop(source.name, settings: source.settings, targetCluster: survey.targetCluster) {
             throw ControllerError(.policyViolation, "it has come from this cluster")
@@ -128,7 +157,8 @@ private struct TopicAlignment {
     private mutating func create(
         _ name: String, _ source: SourceTopic, using generator: inout some RandomNumberGenerator
     ) throws(ControllerError) {
-        guard settings.topics.selects(source.name) else { return }
+        let hasLetters = BuiltInLetterTopic.matches(name)
+        guard hasLetters || settings.topics.selects(source.name) else { return }
         try checkOrigin(of: source)
         guard controller.configuration.topics.internalTopics[name] == nil else {
             throw ControllerError(.policyViolation, "\(name) is the name of an internal topic")
@@ -152,7 +182,7 @@ private struct TopicAlignment {
         }
         var request = CreateTopicsRequest()
         request.topics = [topic]
-        let result = controller.createTopics(request, using: &generator)
+        let result = controller.createTopics(request, isByBroker: hasLetters, using: &generator)
         let row = result.reply.topics[0]
         if row.errorCode == .policyViolation {
             problems.append("the rules for topics refuse \(name); exempt it from them, or leave it out of the mirror")

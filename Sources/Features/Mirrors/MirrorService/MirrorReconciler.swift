@@ -49,6 +49,8 @@ final class MirrorReconciler {
         /// This broker in the metadata when the round began.
         let broker: BrokerImage?
         var survey: SourceSnapshot
+        /// The source's built-in dead-letter topics that are not mirrored yet.
+        var otherLetterTopics: Set<String> = []
         /// The source's committed offsets, by group.
         var offsets: [String: [TopicPartition: GroupOffset]] = [:]
         /// The start offsets of the share groups whose settings are mirrored, by group. -1 deletes a position.
@@ -243,37 +245,62 @@ final class MirrorReconciler {
                 let surveyed = Set(topics.map(\.name))
                 let leftOut = cluster.topics.keys.filter { !surveyed.contains($0) }
                 round.status.remarks += settings.topics.remarks(on: leftOut)
-                surveyGroups(round, client: client)
+                round.otherLetterTopics = Set(leftOut.filter(BuiltInLetterTopic.matches))
+                client.admin.survey.groups(
+                    matching: settings.groups,
+                    completion: continuing(round) { [self] in surveyLetterTopics(of: $0, round: round, client: client) }
+                )
             })
     }
 
-    private func surveyGroups(_ round: Round, client: Client) {
+    /// Adds the built-in dead-letter topics of the share groups that read the surveyed topics.
+    private func surveyLetterTopics(of groups: SourceGroups, round: Round, client: Client) {
         let surveyedTopics = Set(round.survey.topics.map(\.name))
-        client.admin.survey.groups(
-            matching: settings.groups,
-            completion: continuing(round) { [self] groups in
-                for (group, result) in groups.committedOffsets.sorted(by: { $0.key < $1.key }) {
-                    switch result {
-                    case .success(let allOffsets):
-                        let offsets = allOffsets.filter { surveyedTopics.contains($0.key.topic) }
-                        if offsets.isEmpty { continue }
-                        round.offsets[group] = offsets
-                    case .failure(let error) where error.isRetriable:
-                        round.status.problem = sourceProblem(error)
-                    case .failure(let error):
-                        round.status.remarks.append("the offsets of group \(group) are not mirrored: \(error)")
-                    }
-                    round.survey.groups.append(group)
-                }
-                // Without its settings and its position, a share group would skip its jobs after the promotion.
-                for (_, result) in groups.shareGroups.sorted(by: { $0.key < $1.key }) {
-                    switch result {
-                    case .success(let group): round.survey.shareGroups.append(group)
-                    case .failure(let error): round.status.problem = sourceProblem(error)
-                    }
-                }
-                surveyACLs(round, client: client)
+        let readers = groups.shareGroups.values.compactMap { try? $0.get() }.filter {
+            $0.mayRead(anyOf: surveyedTopics)
+        }
+        var wanted: Set<String> = []
+        for group in readers.map(\.name).sorted() {
+            let topic = BuiltInLetterTopic.name(of: group)
+            guard round.otherLetterTopics.contains(topic) else { continue }
+            if let reason = settings.topics.reasonToLeaveOut(lettersIn: topic) {
+                round.status.remarks.append("the dead letters of share group \(group) are not mirrored: \(reason)")
+            } else {
+                wanted.insert(topic)
+            }
+        }
+        guard !wanted.isEmpty else { return add(groups, to: round, client: client) }
+        client.admin.survey.topics(
+            where: { [wanted] in wanted.contains($0) },
+            completion: continuing(round) { [self] _, topics in
+                round.survey.topics += topics
+                add(groups, to: round, client: client)
             })
+    }
+
+    private func add(_ groups: SourceGroups, to round: Round, client: Client) {
+        let surveyedTopics = Set(round.survey.topics.map(\.name))
+        for (group, result) in groups.committedOffsets.sorted(by: { $0.key < $1.key }) {
+            switch result {
+            case .success(let allOffsets):
+                let offsets = allOffsets.filter { surveyedTopics.contains($0.key.topic) }
+                if offsets.isEmpty { continue }
+                round.offsets[group] = offsets
+            case .failure(let error) where error.isRetriable:
+                round.status.problem = sourceProblem(error)
+            case .failure(let error):
+                round.status.remarks.append("the offsets of group \(group) are not mirrored: \(error)")
+            }
+            round.survey.groups.append(group)
+        }
+        // Without its settings and its position, a share group would skip its jobs after the promotion.
+        for (_, result) in groups.shareGroups.sorted(by: { $0.key < $1.key }) {
+            switch result {
+            case .success(let group): round.survey.shareGroups.append(group)
+            case .failure(let error): round.status.problem = sourceProblem(error)
+            }
+        }
+        surveyACLs(round, client: client)
     }
 
     private func surveyACLs(_ round: Round, client: Client) {

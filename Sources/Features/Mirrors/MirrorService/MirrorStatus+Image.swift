@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletController
 import MartletKafkaMessages
 import MartletMetadata
 import MartletMirroring
@@ -35,7 +36,9 @@ extension MirrorStatus {
                 }
                 return status
             }
-            return MirroredTopicStatus(name: topic.name, sourceName: mirrored.sourceName, partitions: partitions)
+            return MirroredTopicStatus(
+                name: topic.name, sourceName: mirrored.sourceName, partitions: partitions,
+                letterSources: image.sources(ofLettersIn: topic.name))
         }
     }
 

@@ -290,6 +290,7 @@ public struct ManageMirrorsResponse: KafkaResponse {
         public var name: String = ""
         public var sourceName: String = ""
         public var partitions: [MirroredPartitionStatus] = []
+        public var letterSources: [String] = []
 
         public init() {}
 
@@ -297,24 +298,38 @@ public struct ManageMirrorsResponse: KafkaResponse {
             name: String = "",
             sourceName: String = "",
             partitions: [MirroredPartitionStatus] = [],
+            letterSources: [String] = [],
         ) {
             self.name = name
             self.sourceName = sourceName
             self.partitions = partitions
+            self.letterSources = letterSources
         }
 
         public init(from cursor: inout ByteCursor, version: Int16) throws(DecodeError) {
             name = try cursor.string(compact: true)
             sourceName = try cursor.string(compact: true)
             partitions = try cursor.array(compact: true, version: version)
-            try cursor.skipTaggedFields()
+            try cursor.taggedFields { (tag, field) throws(DecodeError) in
+                switch tag {
+                case 0: letterSources = try field.array(compact: true)
+                default: return false
+                }
+                return true
+            }
         }
 
         public func encode(into writer: inout ByteWriter, version: Int16) throws(EncodeError) {
             try writer.write(name, compact: true)
             try writer.write(sourceName, compact: true)
             try writer.writeArray(partitions, compact: true, version: version)
-            writer.writeUnsignedVarint(0)
+            let hasLetterSources = !letterSources.isEmpty
+            writer.writeTagCount(hasLetterSources)
+            if hasLetterSources {
+                let start = writer.beginTaggedField(0)
+                try writer.writeArray(letterSources, compact: true)
+                writer.insertSize(at: start)
+            }
         }
 
         public static func minimumSize(version: Int16) -> Int { 4 }

@@ -6,8 +6,12 @@ struct TopicSelectionTests {
         "orders", "_own", "__debezium.shop", "__martlet-mirror-back", "__consumer_offsets", "_schemas",
     ]
 
-    @Test func aBuiltInLetterTopicStaysWritableAtTheTarget() throws {
-        #expect(try !TopicSelection(included: "*,__*").selects("__share_dlq.workers"))
+    @Test func aBuiltInLetterTopicComesOnlyWithItsGroup() throws {
+        let letters = "__share_dlq.workers"
+        #expect(try !TopicSelection(included: "*,__*").selects(letters))
+        #expect(try TopicSelection(included: "jobs").reasonToLeaveOut(lettersIn: letters) == nil)
+        #expect(try TopicSelection(included: "jobs", excluded: "__*").reasonToLeaveOut(lettersIn: letters) != nil)
+        #expect(try TopicSelection(included: "jobs", prefix: "old.").reasonToLeaveOut(lettersIn: letters) != nil)
     }
 
     @Test(arguments: [

@@ -106,8 +106,9 @@ final class QueueHold {
     }
 
     /// Without a position the group gets no further letters, and without letters nothing is lost with the topic.
+    /// A mirror's copy begins without both.
     private func removeBuiltInTopicIfUnused() {
-        guard isEmpty, let owner = BuiltInLetterTopic.group(of: topic.name) else { return }
+        guard isEmpty, !hosted.isReadOnly, let owner = BuiltInLetterTopic.group(of: topic.name) else { return }
         isAsking = true
         environment.router.listTopics(of: Name(owner)) { [self] result in
             isAsking = false
