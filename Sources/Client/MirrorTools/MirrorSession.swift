@@ -101,7 +101,7 @@ package final class MirrorSession {
     }
 
     /// Has the mirror compare topics, rules, schemas and groups, and goes on with what it has found.
-    func synchronize(mirror name: String, completion: @escaping (MirrorStatus) -> Void) {
+    package func synchronize(mirror name: String, completion: @escaping (MirrorStatus) -> Void) {
         send(MirrorCommand(.synchronize, name)) { [self] _ in
             watch(mirror: name) { status in
                 guard status.roundAgeMs >= 0 || status.mirrorState != .running else { return false }

@@ -328,7 +328,8 @@ def test_a_topic_that_is_made_anew_halts_until_it_is_mirrored_anew(source, targe
     assert 'martlet_mirror_partitions{mirror="m",state="halted"} 1' in metrics
     assert "made anew" in run(target, "mirror", "promote", "m").stderr
     assert transactions.read(target, "t") == [["first life"]]
-    call(target, "mirror", "recopy", "m", "t")
+    for _ in range(2):
+        call(target, "mirror", "recopy", "m", "t")
     mirrors.wait_for_end([source], target)
     assert batches([target], "t") == batches([source], "t")
 

@@ -177,8 +177,17 @@ struct MirrorRecopyCommand: ParsableCommand {
     func run() throws {
         try confirmation.confirmDeletion(
             of: "all that was mirrored into \(listed("topic", topics))", at: connection.bootstrap.argumentText)
-        try MirrorCommand(.recopy, name, topics: topics).run(
-            connection, output, result: "recopying", saying: "deleted \(named(topics)), to be mirrored anew")
+        try ClusterSession.runOnMirrors(connection) { session in
+            let mirrors = session.mirrorSession()
+            mirrors.send(MirrorCommand(.recopy, name, topics: topics)) { _ in
+                // The round creates the topics again, so that the next command finds them.
+                mirrors.synchronize(mirror: name) { _ in
+                    let line = "deleted \(named(topics)), to be mirrored anew\n"
+                    session.write(output.choose(line, result: "recopying", ["name": .string(name)]))
+                    session.finish()
+                }
+            }
+        }
     }
 }
 
@@ -200,12 +209,11 @@ struct MirrorDeleteCommand: ParsableCommand {
 
 extension MirrorCommand {
     fileprivate func run(
-        _ connection: ClusterOptions, _ output: OutputOptions, result: String, saying text: String? = nil
+        _ connection: ClusterOptions, _ output: OutputOptions, result: String
     ) throws {
         try ClusterSession.runOnMirrors(connection) { session in
             session.mirrorSession().send(self) { _ in
-                let line = text ?? "\(result) \(name)"
-                session.write(output.choose(line + "\n", result: result, ["name": .string(name)]))
+                session.write(output.choose("\(result) \(name)\n", result: result, ["name": .string(name)]))
                 session.finish()
             }
         }
