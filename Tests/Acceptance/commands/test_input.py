@@ -200,14 +200,6 @@ def test_a_pipe_gets_exact_names(cli):
     assert name in cli.run("group list --long").stdout
 
 
-def test_a_size_limit_below_a_segment_gets_a_warning(cli):
-    warning = "is below its segment.bytes"
-    assert warning in cli.run("topic create small -c retention.bytes=10M").stderr
-    assert warning not in cli.run("topic alter small -c segment.bytes=1M").stderr
-    assert warning in cli.run("config set --topic small segment.bytes=1G").stderr
-    assert warning in cli.run("apply -", input="topics: [{name: new, config: {retention.bytes: 10M}}]\n").stderr
-
-
 def test_a_group_that_starts_at_a_deleted_offset_fails(cli):
     cli.run("produce t", input="tea\njam\n")
     cli.run("topic trim t --before-offset 1 --yes")

@@ -87,7 +87,7 @@ extension Compaction {
             size += segment.size
             offsetEntries += segment.offsetIndex.count
             timeEntries += segment.timeIndex.count
-            if let first = groups.last?.first, size <= configuration.segmentLimit,
+            if let first = groups.last?.first, size <= configuration.rollBytes,
                 offsetEntries <= configuration.indexCapacity(entrySize: OffsetIndexEntry.size),
                 timeEntries <= configuration.indexCapacity(entrySize: TimeIndexEntry.size),
                 first.canIndexOffsets(of: segment)

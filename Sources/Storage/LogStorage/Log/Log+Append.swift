@@ -142,7 +142,7 @@ extension Log {
     @inline(__always)
     private func needsRoll(for header: RecordBatchHeader, now: WallTime) -> Bool {
         if segments.active.isEmpty { return segments.active.relative(header.lastOffset) == nil }
-        return segments.active.size + Int64(header.totalSize) > configuration.segmentLimit
+        return segments.active.size + Int64(header.totalSize) > configuration.rollBytes
             || segments.active.offsetIndex.count >= configuration.indexCapacity(entrySize: OffsetIndexEntry.size)
             || segments.active.timeIndex.count >= configuration.indexCapacity(entrySize: TimeIndexEntry.size)
             || segments.active.relative(header.lastOffset) == nil

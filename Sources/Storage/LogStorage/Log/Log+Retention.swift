@@ -15,9 +15,11 @@ public enum DeletionReason: Sendable, Equatable {
 }
 
 /// Which segments a retention check may delete.
-public enum RetentionScope: Sendable {
+public enum RetentionScope: Comparable, Sendable {
     /// Segments whose records all lie before the log's start.
     case deletedRecords
+    /// Those, and what `retention.bytes` does not keep. No clock decides.
+    case size
     /// Those, and what `retention.ms` and `retention.bytes` do not keep.
     case all
 }
@@ -143,6 +145,12 @@ extension Log {
         let (limit, overflow) = now.timestamp.subtractingReportingOverflow(configuration.retentionMs)
         if overflow { return .ready(()) }
         return beginQuery { (segments, mode) throws(ReadFailure) in try segments.confirmTimes(before: limit, mode) }
+    }
+
+    /// Whether a log with small segments for its `retention.bytes` has one too many. Thousands could follow before the next periodic check.
+    public var needsSizeCheck: Bool {
+        let rollBytes = configuration.rollBytes
+        return rollBytes < configuration.segmentLimit && size > configuration.retentionBytes + rollBytes
     }
 
     /// Whether `enforceRetention` has to wait for the end of a sync, a compaction or a truncation.

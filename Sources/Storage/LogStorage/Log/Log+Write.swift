@@ -172,8 +172,8 @@ extension Log {
         let allocated = segments.segments[index].allocatedSize
         guard end > allocated else { return nil }
         let step = segments.segments[index].allocationStep
-        let wanted = configuration.preallocate ? configuration.segmentLimit : allocated + step
-        let target = max(min(wanted, configuration.segmentLimit), end)
+        let wanted = configuration.preallocate ? configuration.rollBytes : allocated + step
+        let target = max(min(wanted, configuration.rollBytes), end)
         segments.segments[index].allocatedSize = target
         // The write itself takes the first block.
         return target <= Segment.blockSize ? nil : allocated..<target

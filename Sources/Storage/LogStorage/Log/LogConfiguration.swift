@@ -84,6 +84,16 @@ extension LogConfiguration {
     /// The size past which no segment may grow: positions in an index are 32 bits wide.
     var segmentLimit: Int64 { Int64(min(max(segmentBytes, 1), Int(Int32.max))) }
 
+    /// The size at which a segment is rolled. Only whole segments are deleted, so a `retention.bytes` below one makes them smaller.
+    var rollBytes: Int64 {
+        guard cleanupPolicy.contains(.delete), retentionBytes >= 0, retentionBytes < segmentLimit else {
+            return segmentLimit
+        }
+        let segmentsInLimit: Int64 = 8
+        let smallestSegment: Int64 = 1 << 20
+        return min(max(retentionBytes / segmentsInLimit, smallestSegment), segmentLimit)
+    }
+
     /// The age at which a segment is rolled. Since only sealed segments are compacted, those of a compacted topic are
     /// rolled after `max.compaction.lag.ms` at the latest.
     var rollMs: Int64 {

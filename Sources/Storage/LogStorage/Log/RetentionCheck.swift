@@ -45,14 +45,14 @@ struct RetentionCheck {
     func reason(toDelete segment: Segment) -> DeletionReason? {
         if segment.nextOffset <= localStartOffset { return .startOffset }
         if PlantedBug.retentionOvertakesStart.isOn, segment.baseOffset < localStartOffset { return .startOffset }
-        guard scope == .all else { return nil }
+        guard scope >= .size else { return nil }
         if configuration.cleanupPolicy.contains(.delete) {
-            if segment.nextOffset <= bounds.byTime, isExpired(segment) { return .time }
+            if scope == .all, segment.nextOffset <= bounds.byTime, isExpired(segment) { return .time }
             if segment.nextOffset <= bounds.bySize, isSurplus(segment, limit: configuration.retentionBytes) {
                 return .size
             }
         }
-        return mayLeaveDisk(segment) ? .localRetention : nil
+        return scope == .all && mayLeaveDisk(segment) ? .localRetention : nil
     }
 
     mutating func remove(_ segment: Segment, because reason: DeletionReason) {

@@ -44,6 +44,7 @@ extension PartitionHost {
                 hosted.replica.releaseSpareMemory()
                 hosted.following.releaseSpareMemory()
                 hosted.producerAccounting.update()
+                if hosted.log.needsSizeCheck, !hosted.replica.isClosed { hosted.retention.enforce(.size) }
             }
             resources.host.sweepProducers()
         }

@@ -34,7 +34,7 @@ struct LogBeginning {
         if isRenamed { keptLocalStart = max(keptLocalStart, deletion.segments.last?.nextOffset ?? 0) }
     }
 
-    mutating func postpone(_ scope: RetentionScope) { if postponedCheck != .all { postponedCheck = scope } }
+    mutating func postpone(_ scope: RetentionScope) { postponedCheck = max(postponedCheck ?? scope, scope) }
 
     mutating func takePostponedCheck() -> RetentionScope? { postponedCheck.take() }
 }

@@ -42,12 +42,12 @@ public struct PartitionRetention {
     private func deleteSegments(_ scope: RetentionScope) {
         guard !resources.disk.isClosed else { return }
         if log.postponesRetention { return hosted.beginning.postpone(scope) }
-        if scope == .all, !resources.isMetadataCurrent {
+        if scope >= .size, !resources.isMetadataCurrent {
             hosted.beginning.postpone(scope)
             return deleteSegments(.deletedRecords)
         }
-        if log.retainedOffset != nil, hosted.beginning.checkAfterUpload != .all {
-            hosted.beginning.checkAfterUpload = scope
+        if log.retainedOffset != nil {
+            hosted.beginning.checkAfterUpload = max(hosted.beginning.checkAfterUpload ?? scope, scope)
         }
         let now = resources.loop.expiryTime
         let replica = hosted.replica

@@ -86,14 +86,6 @@ extension Diagnosis {
 
     private mutating func examineRetention(_ configuration: BrokerConfiguration) {
         let defaults = configuration.topics.defaults
-        if let kept = defaults.retentionBytes, kept < Int64(defaults.segmentBytes) {
-            find(
-                .warning, "settings.segment",
-                "log.retention.bytes (\(kept)) is less than log.segment.bytes (\(defaults.segmentBytes))",
-                why:
-                    "Only whole segments are deleted: a partition keeps up to \(byteCountText(Int64(defaults.segmentBytes))) more.",
-                fix: "--set log.segment.bytes=\(max(kept / 4, 1 << 20))")
-        }
         let interval = configuration.logs.retentionCheckInterval
         if let kept = defaults.retentionMilliseconds, kept < interval {
             find(

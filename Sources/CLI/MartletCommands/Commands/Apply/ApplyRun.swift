@@ -157,11 +157,7 @@ final class ApplyRun {
 
     private func endChanges() {
         state = .ended
-        var settings: [String: [String: String]] = [:]
-        for topic in input.declarations.topics { settings[topic.name] = topic.settings }
-        session.warnOfSizeLimits(after: settings) { [self] in
-            end(.success, summary: "made \(counted(plan.changes.count, "change"))")
-        }
+        end(.success, summary: "made \(counted(plan.changes.count, "change"))")
     }
 
     private func interrupt() {

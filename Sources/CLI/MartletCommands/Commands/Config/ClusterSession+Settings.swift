@@ -26,9 +26,7 @@ extension ClusterSession {
                         finish(.failure)
                     case .success:
                         report(changes, of: resource, output)
-                        guard case .topic(let topic) = resource else { return completion() }
-                        let values = Dictionary(changes.map { ($0.name, $0.value) }) { _, last in last }
-                        warnOfSizeLimits(after: [topic: values.compactMapValues(\.self)], completion: completion)
+                        completion()
                     }
                 }
             }

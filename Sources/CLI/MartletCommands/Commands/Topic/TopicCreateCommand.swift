@@ -52,11 +52,9 @@ struct TopicCreateCommand: ParsableCommand {
         try ClusterSession.run(connection) { session in
             session.admin.topics.create(newTopics) { results in
                 var hasFailed = false
-                var created: [String: [String: String]] = [:]
                 for (name, result) in results {
                     switch result {
                     case .success(let topic):
-                        created[name] = Dictionary(settings.map { ($0.key, $0.value) }) { _, last in last }
                         session.write(
                             output.choose(
                                 "created \(name)\(TopicCreateCommand.shape(topic))\n", result: "created", of: topic.json
@@ -68,7 +66,7 @@ struct TopicCreateCommand: ParsableCommand {
                         session.report(error, changing: settings.map(\.key), of: .topic(name))
                     }
                 }
-                session.warnOfSizeLimits(after: created) { session.finish(hasFailed ? .failure : .success) }
+                session.finish(hasFailed ? .failure : .success)
             }
         }
     }

@@ -34,7 +34,6 @@ struct ConfigurationDiagnosisTests {
     @Test(arguments: [
         ([("default.replication.factor", "3"), ("min.insync.replicas", "2")], "error settings.replication"),
         ([("min.insync.replicas", "2")], "error settings.insync"),
-        ([("log.retention.bytes", "1000000")], "warning settings.segment"),
         ([("log.retention.ms", "1000")], "warning settings.check"),
         ([("log.retention.ms", "-1")], "warning settings.forever"),
         (

@@ -54,7 +54,7 @@ struct DoctorCommandTests {
 
     @Test func warningsCountWhereThatIsAskedFor() throws {
         try withDirectory { path throws in
-            let place = ["--listen", "127.0.0.1:0", "--data", path, "--set", "log.retention.bytes=1000000"]
+            let place = ["--listen", "127.0.0.1:0", "--data", path, "--set", "log.retention.ms=1000"]
             #expect(try Program.run(["doctor"] + place).status == 0)
             #expect(try Program.run(["doctor", "--strict"] + place).status == 1)
         }
