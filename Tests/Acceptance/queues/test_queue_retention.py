@@ -8,7 +8,7 @@ import time
 import pytest
 
 from testkit import http_api, queues
-from testkit.cli import call, martlet
+from testkit.cli import call, martlet, run
 from testkit.clusters import Cluster
 from testkit.http_api import Api, column
 from testkit.queues import acknowledge, now_ms, numbers, take
@@ -61,6 +61,13 @@ def test_the_jobs_stay_over_a_crash_and_without_a_position(broker):
     broker.restart_after_kill()
     await_retention(broker)
     assert numbers(take(broker, 3)) == [0, 1, 2]
+
+
+def test_an_ordered_queue_gets_no_partitions_while_its_group_has_no_position(broker):
+    call(broker, *CREATE, "--config", queues.ORDERED)
+    call(broker, "group", "delete-offsets", "workers", "--topic", "jobs", "--yes")
+    assert "in the order of its keys" in run(broker, "topic", "alter", "jobs", "--partitions", "2", status=1).stderr
+    call(broker, "topic", "alter", "dlq.jobs", "--partitions", "2")
 
 
 def test_a_topic_does_not_wait_for_a_group_that_is_gone(broker):

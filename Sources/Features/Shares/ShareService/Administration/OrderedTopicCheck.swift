@@ -1,5 +1,6 @@
 import MartletBrokerCore
 import MartletBytes
+import MartletConfiguration
 import MartletController
 import MartletCoordination
 import MartletKafkaMessages
@@ -8,7 +9,7 @@ import MartletMetadata
 import MartletPartitions
 import MartletRuntime
 
-/// Refuses new partitions for the topics in which an ordered group has a position.
+/// Refuses new partitions for the topics in which an ordered group has a position, or which are its queue.
 ///
 /// The order of a key is kept within a partition, and producers choose it by the number of partitions. An empty queue is
 /// refused too:
@@ -40,7 +41,10 @@ struct OrderedTopicCheck {
         var refusals: [String: ControllerError] = [:]
         for name in topics {
             guard let topic = environment.topics[name] else { continue }
-            if let group = readers[topic.id] {
+            // A queue's own group begins again at the first job after its offsets were deleted.
+            let ownGroup = groups.first { $0 == Name(topic.configuration.queueGroup) }
+            let isJobTopic = !topic.configuration.takesDeadLetters
+            if let group = readers[topic.id] ?? (isJobTopic ? ownGroup : nil) {
                 refusals[name] = refusal(of: name, by: group)
             } else if !isComplete {
                 refusals[name] = ControllerError(
