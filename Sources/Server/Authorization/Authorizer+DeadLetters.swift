@@ -18,7 +18,7 @@ extension Authorizer {
 
     /// The share group's rules decide who may see the letters and give them up. Reading them also needs READ on each topic from
     /// which they came, since their reasons can quote the jobs. Anything else is for the cluster's operators.
-    func decide(_ requester: Requester, _ operation: AclOperation, onLettersIn topic: String) -> Ruling {
+    func decideAccess(toLettersIn topic: String, for operation: AclOperation, by requester: Requester) -> Ruling {
         let isOfGroup = [.read, .describe, .describeConfigs, .delete].contains(operation)
         guard isOfGroup, let group = BuiltInLetterTopic.group(of: topic) else {
             return apply(requester, operation, .cluster)

@@ -69,7 +69,9 @@ public struct Authorizer: Sendable {
 
     public func decide(_ requester: Requester, _ operation: AclOperation, _ resource: Resource) -> Ruling {
         if isSuperUser(requester) { return .superUser }
-        if let topic = Self.letterTopic(of: resource) { return decide(requester, operation, onLettersIn: topic) }
+        if let topic = Self.letterTopic(of: resource) {
+            return decideAccess(toLettersIn: topic, for: operation, by: requester)
+        }
         var ruling = apply(requester, operation, resource)
         guard resource.type == .subject else { return ruling }
         // A rule for subjects can close those of a topic, but not open them.

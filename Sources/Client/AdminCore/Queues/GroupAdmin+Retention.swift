@@ -6,14 +6,8 @@ import MartletKafkaMessages
 import MartletPlainText
 import MartletTextFormats
 
-/// The limits beyond which a topic deletes records, whether a share group has finished them or not.
-struct RetentionLimits {
+extension RetentionLimits {
     static let settingNames = ["cleanup.policy", "retention.ms", "retention.bytes", NewQueue.topicGroupSetting]
-
-    /// nil is no limit.
-    let milliseconds: Int64?
-    /// Of each partition; nil is no limit.
-    let bytes: Int64?
 
     /// Returns nil if the topic deletes no old records, or waits for the group without a limit.
     ///
@@ -23,14 +17,9 @@ struct RetentionLimits {
         func limit(_ name: String) -> Int64? { Int64(value(of: name)).flatMap { $0 < 0 ? nil : $0 } }
         let policies = value(of: "cleanup.policy").split(separator: ",").map { String($0).trimmed }
         guard policies.contains("delete") else { return nil }
-        guard value(of: NewQueue.topicGroupSetting) == group else {
-            milliseconds = limit("retention.ms")
-            bytes = limit("retention.bytes")
-            return
-        }
-        guard let longestWaitMs else { return nil }
-        milliseconds = limit("retention.ms").map { max($0, longestWaitMs) }
-        bytes = nil
+        self.init(
+            retentionMs: limit("retention.ms"), retentionBytes: limit("retention.bytes"),
+            waitsForGroup: value(of: NewQueue.topicGroupSetting) == group, longestWaitMs: longestWaitMs)
     }
 
     /// Returns a warning if the unfinished records have used half of a limit or more.

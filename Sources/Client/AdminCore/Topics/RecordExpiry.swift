@@ -1,5 +1,6 @@
 import MartletClocks
 import MartletKafkaClientCore
+import MartletKafkaMessages
 import MartletPlainText
 import MartletTextFormats
 

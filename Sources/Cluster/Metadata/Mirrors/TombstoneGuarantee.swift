@@ -31,28 +31,49 @@ public struct TombstoneGuarantee: Sendable, Equatable {
     ///
     /// - Throws: if fewer than 24 bytes remain.
     public init(from cursor: inout ByteCursor) throws(DecodeError) {
-        let offset = try cursor.int64()
-        // A negative offset is the complement of a replica: the broker in the lower half, and its epoch plus one in the upper.
-        let replica = Scope.oneReplica(
-            broker: Int32(truncatingIfNeeded: ~offset) & .max,
-            leaderEpoch: Int32(truncatingIfNeeded: ~offset >> 32) &- 1)
-        let scope = offset >= 0 ? .everyReplica(fromOffset: offset) : replica
+        let scope = try Scope(from: &cursor)
         try self.init(scope: scope, timestamp: cursor.int64(), retentionMs: cursor.int64())
     }
 
     /// Writes the form that both the metadata and the journal of a mirror into Apache Kafka store.
-    ///
-    /// A broker is stored as a negative offset. So a version that knows only offsets still takes it to cover all of them.
-    /// One that knows no epochs takes a replica with an epoch for that of another broker, which is the safe side.
     public func encode(into writer: inout ByteWriter) {
-        switch scope {
-        case .everyReplica(let offset): writer.write(offset)
-        case .oneReplica(let broker, let leaderEpoch):
-            let upperHalf = Int64(max(leaderEpoch &+ 1, 0)) << 32
-            writer.write(~(upperHalf | Int64(UInt32(bitPattern: broker))))
-        }
+        scope.encode(into: &writer)
         writer.write(timestamp)
         writer.write(retentionMs)
+    }
+}
+
+/// A scope takes eight bytes: an offset, or two int32s of which the first is negative.
+///
+/// | Scope | Bytes |
+/// |---|---|
+/// | `everyReplica` | the offset |
+/// | `oneReplica` | the complement of the leader epoch plus one, and the complement of the broker |
+///
+/// So a version that knows only offsets takes a replica to cover all of them. One that knows no epochs takes a replica with an
+/// epoch for that of another broker, which is the safe side.
+extension TombstoneGuarantee.Scope {
+    fileprivate init(from cursor: inout ByteCursor) throws(DecodeError) {
+        var ahead = cursor
+        guard try ahead.int32() < 0 else {
+            self = .everyReplica(fromOffset: try cursor.int64())
+            return
+        }
+        let nextEpoch = ~(try cursor.int32())
+        // Damaged bytes must not make a negative broker.
+        let broker = ~(try cursor.int32()) & .max
+        self = .oneReplica(broker: broker, leaderEpoch: nextEpoch - 1)
+    }
+
+    fileprivate func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .everyReplica(let offset):
+            writer.write(offset)
+        case .oneReplica(let broker, let leaderEpoch):
+            let nextEpoch = max(leaderEpoch &+ 1, 0)
+            writer.write(~nextEpoch)
+            writer.write(~broker)
+        }
     }
 }
 

@@ -69,8 +69,6 @@ final class ShareSettings {
     private let live: LiveSettings
     private let standard: ShareRules
     private var overrides: [Name: ShareRules] = [:]
-    /// It is only asked about the rules for topics.
-    private lazy var controller = Controller(configuration: view.configurationAtStart, image: view.image)
 
     init(_ view: ClusterView) {
         let live = view.liveSettings
@@ -105,7 +103,7 @@ final class ShareSettings {
     /// The age in milliseconds at which a rule for topics ends a queue's wait for its group; nil if none does.
     func longestWaitMs(in topic: String) -> Int64? {
         guard live[.topicPolicyMaxRetentionMs] != nil else { return nil }
-        return controller.longestRetentionMs(of: topic)
+        return view.rules.longestRetentionMs(of: topic)
     }
 
     /// The name of the mirror that sets a group's settings and position; empty if none does.

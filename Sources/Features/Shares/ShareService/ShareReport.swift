@@ -47,26 +47,15 @@ struct ShareReport: Sendable {
     }
 }
 
-/// The limits beyond which a topic deletes records, finished or not. nil is no limit.
-private struct TopicRetention {
-    let topic: String
-    let milliseconds: Int64?
-    /// Of each partition.
-    let bytes: Int64?
-
+extension RetentionLimits {
     /// Returns nil if the topic deletes no old records, or waits for the group without a limit.
-    init?(of entry: TopicEntry, for group: Name, settings: ShareSettings) {
-        let configuration = entry.configuration
+    fileprivate init?(of topic: TopicEntry, for group: Name, settings: ShareSettings) {
+        let configuration = topic.configuration
         guard configuration.cleanupPolicy.contains(.delete) else { return nil }
-        topic = entry.name
-        guard Name(configuration.queueGroup) == group else {
-            milliseconds = configuration.retentionMilliseconds
-            bytes = configuration.retentionBytes
-            return
-        }
-        guard let longestWaitMs = settings.longestWaitMs(in: topic) else { return nil }
-        milliseconds = configuration.retentionMilliseconds.map { max($0, longestWaitMs) }
-        bytes = nil
+        self.init(
+            retentionMs: configuration.retentionMilliseconds, retentionBytes: configuration.retentionBytes,
+            waitsForGroup: Name(configuration.queueGroup) == group,
+            longestWaitMs: settings.longestWaitMs(in: topic.name))
     }
 }
 
@@ -81,7 +70,7 @@ private struct GroupTotals {
     var blocking: Int64 = 0
     var deleted: Int64 = 0
     /// Of the group's topics that delete old records without waiting for it.
-    var retentions: [TopicRetention] = []
+    var retentions: [(topic: String, limits: RetentionLimits)] = []
 
     init(name: Name, states: ShareStates, environment: ShareEnvironment) {
         self.name = name
@@ -95,7 +84,10 @@ private struct GroupTotals {
             deleted &+= state.deletedCount
         }
         let topics = Set(states.keys.map(\.topicID)).compactMap { environment.topics[$0] }
-        retentions = topics.compactMap { TopicRetention(of: $0, for: name, settings: environment.settings) }
+        for topic in topics {
+            guard let limits = RetentionLimits(of: topic, for: name, settings: environment.settings) else { continue }
+            retentions.append((topic.name, limits))
+        }
         retentions.sort { $0.topic < $1.topic }
     }
 
@@ -149,10 +141,10 @@ extension [ShareReport] {
             "Offsets that were deleted from a log before the group had finished them, since its last reset.")
         writeSamples(of: \.deleted)
 
-        func writeLimits(_ limit: (TopicRetention) -> Int64?) {
+        func writeLimits(_ limit: (RetentionLimits) -> Int64?) {
             for group in groups.prefix(ShareReport.seriesLimit) {
                 for retention in group.retentions.prefix(ShareReport.topicsInGroupLimit) {
-                    guard let value = limit(retention) else { continue }
+                    guard let value = limit(retention.limits) else { continue }
                     let dimensions = [Dimension("consumergroup", group.name.text), Dimension("topic", retention.topic)]
                     writer.sample(value, dimensions)
                 }
