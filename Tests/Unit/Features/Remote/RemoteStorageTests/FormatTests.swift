@@ -90,6 +90,15 @@ import Testing
         #expect(expiry.endOffset == (bound == 9 ? 9 : nil))
     }
 
+    @Test(arguments: [true, false], [2, 8, 9] as [Int64])
+    func anExtentWithAnUnfinishedJobDoesNotExpire(isByTime: Bool, firstUnfinished: Int64) {
+        let bounds = ExpiryBounds(byTime: isByTime ? firstUnfinished : .max, bySize: isByTime ? .max : firstUnfinished)
+        let settings = TieringSettings(
+            retentionMs: isByTime ? 100 : nil, retentionBytes: isByTime ? nil : 0, bounds: bounds)
+        let expiry = settings.expiry(of: Manifest(entries: [Self.indexedEntry]), now: WallTime(timestamp: 1_000))
+        #expect(expiry.endOffset == (firstUnfinished == 9 ? 9 : nil))
+    }
+
     @Test func aManifestOfVersion0IsReadWithoutASummary() throws {
         let old = try Manifest.decode(withChecksum(manifestUpToIndex(version: 0)), of: key).get()
         #expect(old.entries == [Samples.entry(2..<9, .packedExtent, size: 10)])
