@@ -202,6 +202,29 @@ def test_letters_need_the_permissions_of_their_group_and_its_topics_and_no_other
         assert "TOPIC_AUTHORIZATION_FAILED" in refused.stderr and "private" not in refused.stdout
 
 
+@pytest.mark.nightly
+def test_a_worker_gets_no_built_in_topic_that_would_not_count_against_its_limit(tmp_path):
+    def reject(group):
+        broker.call(*f"acl grant ann reader jobs --group {group}".split())
+        broker.call(*f"group reset-offsets {group} --type share --topic jobs --to-earliest --execute".split())
+        line = f"consume jobs --share --group {group} --count 1 --acknowledge reject"
+        assert broker.run(*line.split(), client=broker.client(user="ann")).stdout == "0\n"
+
+    def built_in_topics():
+        return re.findall(r"__share_dlq\S+", broker.call("topic", "list", "--internal"))
+
+    users = sasl.initial_credentials("admin", "ann", password_of=password_of)
+    logins = {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "martlet.sasl.initial.credentials": users}
+    with Secured(tmp_path, queues.SETTINGS | AUTHORIZER | logins, ["SASL_SSL"]) as broker:
+        broker.call("topic", "create", "jobs")
+        broker.call("produce", "jobs", stdin="0\n")
+        reject("w" * 245)
+        wait_until(lambda: "too long for a built-in dead-letter topic" in broker.log_text())
+        reject("workers")
+        wait_until(built_in_topics)
+        assert built_in_topics() == [LETTERS]
+
+
 def test_the_jobs_that_the_default_start_skips_are_reported_until_a_reset(broker):
     def skipped(group):
         """Empty until the group has a position."""

@@ -4,19 +4,17 @@ import MartletBytes
 import MartletController
 import MartletMetadata
 import MartletPartitions
+import MartletShareDelivery
 
 /// Bounds the built-in dead-letter topics that a worker can cause, without the permission to create topics, by inventing groups.
 ///
 /// The topics that the worker may read count as its own, so no owner has to be stored, and other teams are not affected.
 final class LetterTopicLimit {
-    private static let maximumTopics = 1_000
+    private typealias Counts = LetterTopicCounts<Requester?>
 
     private let manager: AccessManager
     private let topics: TopicTable
-    /// Counting looks at every topic, and each partition whose letters wait asks once a second.
-    private var counts: [Requester?: Int] = [:]
-    /// The topics that this shard has allowed since then. They are counted already.
-    private var allowed: Set<String> = []
+    private var counts = Counts()
 
     init(shard: ShardContext) {
         manager = shard.environment.access
@@ -27,7 +25,7 @@ final class LetterTopicLimit {
     ///
     /// - Parameter worker: nil if none has fetched from this leader yet. All built-in topics count then.
     func admit(_ topic: String, for worker: ActingUser?) -> String? {
-        guard let authorizer = manager.authorizer, !manager.isObserving, !allowed.contains(topic) else { return nil }
+        guard let authorizer = manager.authorizer, !manager.isObserving else { return nil }
         let requester = worker?.requester
         if let requester, authorizer.decide(requester, .create, .cluster).isAllowed { return nil }
         let advice = "set the group's errors.deadletterqueue.topic.name"
@@ -35,21 +33,15 @@ final class LetterTopicLimit {
         guard BuiltInLetterTopic.group(of: topic) != nil else {
             return "the group's name is too long for a built-in dead-letter topic: \(advice)"
         }
-        let count = counts[requester] ?? countTopics(readableBy: requester, authorizer: authorizer)
-        guard count < Self.maximumTopics else {
-            counts[requester] = count
-            return "the worker's groups have \(count) built-in dead-letter topics, which is the limit: \(advice)"
+        let isAdmitted = counts.admit(topic, for: requester) {
+            countTopics(readableBy: requester, authorizer: authorizer)
         }
-        counts[requester] = count + 1
-        allowed.insert(topic)
-        return nil
+        guard !isAdmitted else { return nil }
+        return "the worker's groups have reached the limit of \(Counts.limit) built-in dead-letter topics: \(advice)"
     }
 
     /// Has the topics counted again, since other shards create and remove them too.
-    func forgetCounts() {
-        counts = [:]
-        allowed = []
-    }
+    func forgetCounts() { counts = Counts() }
 
     private func countTopics(readableBy requester: Requester?, authorizer: Authorizer) -> Int {
         topics.entries.count { topic in
