@@ -51,6 +51,7 @@ Not among the scenarios, and different:
   shortens them, and a shorter value applies once every broker has started with it. Each Kafka broker deletes by its own file.
 * A compacted partition to which nobody writes is still compacted within `max.compaction.lag.ms`, and loses its expired tombstones. Kafka waits for the next write.
 * A lowered `retention.ms` or `retention.bytes` deletes old segments at once; Kafka waits for its next check, up to 5 minutes.
+* A `retention.bytes` below `segment.bytes` [makes the segments smaller](../operate/RETENTION.md#size-limits), so that the limit holds. Kafka keeps a whole segment.
 * The patterns of client metrics subscriptions have RE2's syntax. Of wrong ones only unbalanced brackets are refused; the
   others match no client. [Client telemetry](../operate/CLIENT-TELEMETRY.md#differences-from-kafka) lists further differences.
 * The address of an `ip` quota is numbers, not a host's name.

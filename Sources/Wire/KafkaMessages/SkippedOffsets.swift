@@ -1,6 +1,6 @@
 /// The offsets of a partition that restores have left empty. Every count of records between two offsets leaves them out.
 ///
-/// The counts still include the markers of transactions, and the offsets whose records compaction has removed.
+/// The counts are upper bounds: they include the markers between records, and the offsets whose records compaction has removed.
 public struct SkippedOffsets: Sendable, Equatable {
     /// In ascending order, without overlaps and without negative offsets.
     package let ranges: [Range<Int64>]
