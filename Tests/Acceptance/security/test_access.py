@@ -100,6 +100,10 @@ def test_settings_that_decide_whom_a_broker_trusts_need_alter(broker):
     call(broker, "acl grant ANONYMOUS alter-configs --cluster")
     assert error_code("max.connections", "5000") == 0
     assert {error_code(*change) for change in changes} == {CLUSTER_AUTHORIZATION_FAILED}
+    # The older request removes the settings that it leaves out.
+    call(broker, "config set --broker default martlet.authorizer.mode=enforce")
+    replaced = Peer(broker).call("AlterConfigs", 2, resources=[{"resourceType": 4, "resourceName": "", "configs": []}])
+    assert replaced["responses"][0]["errorCode"] == CLUSTER_AUTHORIZATION_FAILED
     call(broker, "acl grant ANONYMOUS alter --cluster")
     assert CLUSTER_AUTHORIZATION_FAILED not in {error_code(*change) for change in changes}
 

@@ -1,5 +1,6 @@
 import MartletAuthorization
 import MartletBrokerCore
+import MartletBytes
 import MartletConfiguration
 import MartletController
 import MartletKafkaMessages
@@ -13,15 +14,17 @@ protocol SettingsRow: Sendable {
 
 /// The row for one resource in a request.
 protocol SettingsChangeRow: SettingsRow {
-    var settingNames: [String] { get }
+    /// The settings that the row can change, if the resource has these stored.
+    func changedNames(stored: [String]) -> [String]
 }
 
 extension AlterConfigsRequest.AlterConfigsResource: SettingsChangeRow {
-    var settingNames: [String] { configs.map(\.name) }
+    /// It removes what it leaves out.
+    func changedNames(stored: [String]) -> [String] { configs.map(\.name) + stored }
 }
 
 extension IncrementalAlterConfigsRequest.AlterConfigsResource: SettingsChangeRow {
-    var settingNames: [String] { configs.map(\.name) }
+    func changedNames(stored _: [String]) -> [String] { configs.map(\.name) }
 }
 
 extension AlterConfigsResponse.AlterConfigsResourceResponse: SettingsRow {}
@@ -57,8 +60,10 @@ extension RequestContext {
     private func denial(ofChanging row: some SettingsChangeRow) -> ControllerError? {
         let resource = Resource(configured: row.resourceType, row.resourceName)
         if let denial = denial(of: .alterConfigs, on: resource) { return denial }
-        let isOfBrokers = row.resourceType == ConfigurationResource.Kind.broker.rawValue
-        guard isOfBrokers, row.settingNames.contains(where: BrokerKeys.decidesTrust) else { return nil }
+        guard row.resourceType == ConfigurationResource.Kind.broker.rawValue else { return nil }
+        let broker = Int32(row.resourceName).map { ConfigurationResource.broker(NodeID($0)) }
+        let stored = Array(image.configuration(of: broker ?? .allBrokers).keys)
+        guard row.changedNames(stored: stored).contains(where: BrokerKeys.decidesTrust) else { return nil }
         return denial(of: .alter, on: .cluster)
     }
 }
