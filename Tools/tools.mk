@@ -7,10 +7,10 @@
 SUDO := $(if $(filter 0,$(shell id -u)),,sudo)
 # The first line is needed by the Swift toolchain, the others by Martlet.
 BUILD_PACKAGES := git binutils libc6-dev libstdc++-12-dev libncurses6 libsqlite3-0 libcurl4 libxml2 tzdata \
-	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libssl-dev \
-	libexpat1-dev libyaml-dev libsqlite3-dev libkrb5-dev libjs-chart.js
+	zlib1g-dev libzstd-dev liblz4-dev libsnappy-dev libmicrohttpd-dev libre2-dev libprotobuf-dev libprotoc-dev libssl-dev \
+	libexpat1-dev libyaml-dev libsqlite3-dev libjs-chart.js
 TEST_PACKAGES := python3-venv gcc kcat strace mount procps prometheus curl ca-certificates zsh fish groff-base systemd etcd-server etcd-client iproute2 nftables protobuf-compiler \
-	krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit faketime libkrb5-dev python3-dev
+	krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit faketime libkrb5-dev libcurl4-openssl-dev python3-dev
 DIST_PACKAGES := python3-venv mmdebstrap buildah uidmap fuse-overlayfs
 PODMAN_PACKAGES := podman runc iptables slirp4netns
 

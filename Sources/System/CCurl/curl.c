@@ -1,12 +1,7 @@
-#if !__has_include(<curl/curl.h>)
-#error "a library is missing: sudo apt install libcurl4-openssl-dev"
-#endif
-
+#include "curl_abi.h"
 #include "martlet_curl.h"
 #include "martlet_library.h"
 
-#define CURL_DISABLE_TYPECHECK
-#include <curl/curl.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +12,7 @@
 /* After this many seconds a connection gets no more requests, because its host's name may lead to another machine by then. */
 #define CONNECTION_LIFETIME 60L
 
-/* What is used of the library. The header gives each its type, so that a wrong call does not compile. */
+/* What is used of the library. `curl_abi.h` gives each its type, so that a wrong call does not compile. */
 #define FUNCTIONS(X) \
     X(curl_global_init) X(curl_multi_init) X(curl_multi_cleanup) X(curl_multi_setopt) X(curl_multi_add_handle) \
     X(curl_multi_remove_handle) X(curl_multi_socket_action) X(curl_multi_info_read) X(curl_easy_init) \

@@ -1,16 +1,11 @@
 /* What the files of this module share: the loaded library, and its errors. */
 #pragma once
-#if !__has_include(<gssapi/gssapi_krb5.h>)
-#error "a library is missing: sudo apt install libkrb5-dev"
-#endif
 
+#include "gssapi_abi.h"
+#include "krb5_abi.h"
 #include "martlet_kerberos.h"
 
-#include <gssapi/gssapi_ext.h>
-#include <gssapi/gssapi_krb5.h>
-#include <krb5.h>
-
-/* What is used of libgssapi_krb5, and of libkrb5 behind it. The headers give each its type. */
+/* What is used of libgssapi_krb5, and of libkrb5 behind it. The two `_abi.h` files give each its type. */
 #define FUNCTIONS(X) \
     X(gss_import_name) X(gss_display_name) X(gss_release_name) X(gss_acquire_cred_from) X(gss_krb5_import_cred) \
     X(gss_release_cred) X(gss_accept_sec_context) X(gss_init_sec_context) X(gss_delete_sec_context) X(gss_wrap) \
