@@ -17,14 +17,14 @@ extension Serde where Value: Codable {
         let encoder = JSONEncoder.avro()
         let decoder = JSONDecoder.avro()
         return framed { value, context in
-            let payload = try own.encode(codable: JSON(Array(encoder.encode(value))))
+            let payload = try own.encode(codable: JSON(encoder.bytes(of: value, context: context)))
             let id = try await registry.id(of: own.canonicalText, type: .avro, subject: context.subject)
             return FramedPayload.prefix(id: id, messageIndexes: []) + payload
         } decode: { bytes, context in
             let (identifier, payload) = try context.unframe(bytes, as: .avro)
             let writer = try await registry.avroSchema(identifier, subject: context.subject)
-            return try decoder.decode(
-                Value.self, from: Data(payload.withUnsafeBytes { try own.codable($0, writer: writer) }.serialized))
+            let json = try payload.withUnsafeBytes { try own.codable($0, writer: writer) }
+            return try decoder.value(Value.self, from: json.serialized)
         }
     }
 
@@ -54,6 +54,8 @@ extension Serde {
     /// The two closures connect it to your library of Protocol Buffers. The registry checks the schema at the first record.
     /// Nothing checks the messages against it, unless the topic validates its records.
     ///
+    /// In a key, the entries of each map are sorted. A message with a map whose keys are not all different in Swift does not decode.
+    ///
     /// - Parameters:
     ///   - schema: the text of the `.proto` file. It may import only Google's and Confluent's well-known files.
     ///   - messageIndexes: which message of the file it is. `[1, 0]` is the first one that is nested in the second.
@@ -67,12 +69,16 @@ extension Serde {
     ) throws -> Self {
         try require(!messageIndexes.isEmpty, "messageIndexes must not be empty")
         try require(messageIndexes.allSatisfy { $0 >= 0 }, "messageIndexes must not be negative")
+        let maps = ProtobufMaps(schema: schema, messageIndexes: messageIndexes)
         return framed { value, context in
-            let payload = try encode(value)
+            var payload = try encode(value)
+            if context.isKey, let maps { payload = maps.sorted(payload) }
             let id = try await registry.id(of: schema, type: .protobuf, subject: context.subject)
             return FramedPayload.prefix(id: id, messageIndexes: messageIndexes) + payload
         } decode: { bytes, context in
-            try decode(context.unframe(bytes, as: .protobuf).payload)
+            let payload = try context.unframe(bytes, as: .protobuf).payload
+            try maps?.checkKeysDiffer(in: payload)
+            return try decode(payload)
         }
     }
 

@@ -126,12 +126,15 @@ extension Serde<Int64> {
 }
 
 extension Serde where Value: Codable {
-    /// JSON without a schema. By default dates are in RFC 3339, and members are sorted, so that equal keys have equal bytes.
+    /// JSON without a schema. By default dates are in RFC 3339.
+    ///
+    /// In a key, members, sets and dictionaries are sorted, so that it has the same bytes in every process. A map whose keys
+    /// are not all different in Swift does not decode.
     public static func json(_: Value.Type, encoder: JSONEncoder? = nil, decoder: JSONDecoder? = nil) -> Self {
         let encoder = encoder ?? .standard()
         let decoder = decoder ?? .standard()
         return Self(
-            encode: { value, _ in Array(try encoder.encode(value)) },
-            decode: { bytes, _ in try decoder.decode(Value.self, from: Data(bytes)) })
+            encode: { value, context in try encoder.bytes(of: value, context: context) },
+            decode: { bytes, _ in try decoder.value(Value.self, from: bytes) })
     }
 }

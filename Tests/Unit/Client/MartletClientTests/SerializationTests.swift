@@ -113,6 +113,37 @@ struct SerializationTests {
         }
     }
 
+    /// Checks the bytes of a map with the keys `a` and `b`, and that it does not decode with two `b`.
+    private func check<Key>(_ serde: Serde<Key>, _ key: Key, topic: String, payload: [UInt8]) async throws {
+        let context = SerdeContext(topic: topic, isKey: true)
+        let bytes = try await serde.encode(key, context: context) ?? []
+        #expect(Array(bytes.dropFirst(5)) == payload)
+        _ = try await serde.decode(bytes, context: context)
+        let repeated = bytes.map { $0 == UInt8(ascii: "a") ? UInt8(ascii: "b") : $0 }
+        await expectError(.serialization) { try await serde.decode(repeated, context: context) }
+    }
+
+    @Test func everyFormatSortsKeysAndRefusesAMapThatWouldLoseAnEntry() async throws {
+        try await run { test, _ in
+            let registry = try SchemaRegistryClient(test.client)
+            typealias Key = [String: Set<Int>]
+            let key: Key = ["b": [5, 4, 3, 2, 1], "a": []]
+            let avro = #"{"type": "map", "values": {"type": "array", "items": "int"}}"#
+            try await check(
+                .avro(Key.self, schema: avro, registry: registry), key, topic: "avro",
+                payload: [4, 2, 97, 0, 2, 98, 10, 2, 4, 6, 8, 10, 0, 0])
+            try await check(
+                .jsonSchema(Key.self, schema: "{}", registry: registry), key, topic: "json",
+                payload: Array(#"{"a":[],"b":[1,2,3,4,5]}"#.utf8))
+            let protobuf = try Serde<[UInt8]>.protobuf(
+                schema: #"syntax = "proto3"; message M { map<string, bool> m = 1; }"#, registry: registry,
+                encode: { $0 }, decode: { $0 })
+            try await check(
+                protobuf, [10, 3, 10, 1, 98, 10, 3, 10, 1, 97], topic: "protobuf",
+                payload: [0, 10, 3, 10, 1, 97, 10, 3, 10, 1, 98])
+        }
+    }
+
     @Test func serdesAndRecordsNeedNoBroker() async throws {
         let context = SerdeContext(topic: "t", isKey: false)
         #expect(try await Serde.int64.encode(258, context: context) == [0, 0, 0, 0, 0, 0, 1, 2])
