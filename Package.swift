@@ -89,7 +89,8 @@ let supportTargets: [Target] = [
 let wireTargets: [Target] = [
     library("Wire/KafkaProtocol", ["Bytes"], development: .speed),
     tests("Wire/KafkaProtocol", ["Bytes", "CAllocations"]),
-    library("Wire/KafkaMessages", ["Bytes", "KafkaProtocol"], release: .size),
+    library("Wire/ClientMessages", ["Bytes", "KafkaProtocol"], release: .size),
+    library("Wire/KafkaMessages", ["Bytes", "ClientMessages", "KafkaProtocol"], release: .size),
     tests(
         "Wire/KafkaMessages", ["Bytes", "CAllocations", "KafkaProtocol", "MessageCodecs", "MessageGenerator"],
         resources: [.copy("Resources/vectors.txt")]),
@@ -417,14 +418,14 @@ let clientTargets: [Target] = [
     library(
         "Client/KafkaConnections",
         [
-            "Bytes", "Cryptography", "HTTPClient", "KafkaMessages", "KafkaProtocol", "Kerberos", "MartletCollections",
+            "Bytes", "ClientMessages", "Cryptography", "HTTPClient", "KafkaProtocol", "Kerberos", "MartletCollections",
             "Networking", "PlainText", "SASL", "TLS", "TextFormats",
         ]),
     tests("Client/KafkaConnections", ["Bytes", "KafkaProtocol", "Runtime"]),
     library(
         "Client/KafkaClientCore",
         [
-            "Bytes", "CZlib", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections", "Networking",
+            "Bytes", "CZlib", "ClientMessages", "KafkaConnections", "KafkaProtocol", "MartletCollections", "Networking",
             "Records",
         ], release: .speedInOtherPackages),
     tests(
@@ -455,7 +456,7 @@ let clientTargets: [Target] = [
     library(
         "Client/MartletClient",
         [
-            "Bytes", "KafkaClientCore", "KafkaConnections", "KafkaMessages", "KafkaProtocol", "MartletCollections",
+            "Bytes", "ClientMessages", "KafkaClientCore", "KafkaConnections", "KafkaProtocol", "MartletCollections",
             "Networking", "POSIXEventLoop", "PlainText", "Records", "SASL", "TextFormats",
         ], release: .speedInOtherPackages, settings: productSettings),
     tests(
@@ -704,6 +705,21 @@ var dependenciesByName: [String: Set<String>] = [:]
 
 for target in package.targets where !target.dependencies.isEmpty {
     target.dependencies = allDependencies(of: target.name).sorted().map { .target(name: $0) }
+}
+
+// A package that depends on the client compiles it once and never edits it. These options shorten that debug build.
+if variant == nil {
+    let flags = [
+        // One compiler for each module reads its declarations and its imports only once.
+        "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2", "-no-emit-module-separately-wmo",
+        // An editor still gets the index of the system modules that the package imports itself.
+        "-index-ignore-system-modules",
+        // The compiler does not check its own intermediate code.
+        "-Xfrontend", "-sil-verify-none", "-Xfrontend", "-disable-llvm-verify",
+    ]
+    for name in allDependencies(of: "MartletClient").union(["MartletClient"]) {
+        targetsByName[name]?.swiftSettings?.append(.unsafeFlags(flags, .when(configuration: .debug)))
+    }
 }
 
 // MARK: - Optimization

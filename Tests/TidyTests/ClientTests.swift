@@ -3,13 +3,43 @@ import Testing
 
 /// The client's libraries are light to depend on, and their documentation compiles.
 struct ClientTests {
-    @Test func itNeedsNeitherTheServerNorLinuxNorSchemas() {
-        let dependencies = ModuleGraph.current.allDependencies(of: "MartletClient")
-        for folder in dependencies.compactMap({ Repository.modules[$0] }) {
-            #expect(
-                ["Client", "Wire", "Support", "System"].contains { folder.hasPrefix("Sources/\($0)/") }, "\(folder)")
+    private static let ownModules = ["KafkaConnections", "KafkaClientCore", "MartletClient"]
+
+    /// Every program that produces or consumes compiles all of these.
+    @Test func itDependsOnNothingMore() {
+        let expected: Set = [
+            "Bytes", "CCurl", "CKerberos", "CLz4", "CMartletSystem", "COpenSSL", "CSnappy", "CZlib", "CZstd",
+            "ClientMessages", "Clocks", "Cryptography", "HTTPClient", "KafkaClientCore", "KafkaConnections",
+            "KafkaProtocol", "Kerberos", "MartletCollections", "Networking", "POSIXEventLoop", "PlainText", "Records",
+            "SASL", "TLS", "TextFormats",
+        ]
+        #expect(ModuleGraph.current.allDependencies(of: "MartletClient") == expected)
+    }
+
+    @Test func itCompilesOnlyMessagesThatItUses() {
+        let files = Repository.sources.filter { Self.ownModules.contains($0.module) }
+        let used = Set(files.flatMap(\.tokens).map(\.text))
+        let generated = Repository.sources.filter { $0.module == "ClientMessages" && $0.isGenerated }
+        #expect(!generated.isEmpty)
+        for file in generated {
+            let messages = Repository.text(of: file.path).matches(of: /\npublic struct (\w+)/).map { String($0.1) }
+            #expect(!used.isDisjoint(with: messages), "\(file) belongs in KafkaMessages")
         }
-        #expect(dependencies.intersection(["AdminCore", "CMartletLinux", "CRe2", "Runtime"]) == [])
+    }
+
+    /// A module that needs a library's headers names their package in an `#error`.
+    @Test func theManualNamesThePackagesThatItNeeds() {
+        func packages(in path: String) -> [Substring] {
+            Repository.text(of: path).matches(of: /sudo apt install ([\w -]+)/).flatMap { $0.1.split(separator: " ") }
+        }
+        let folders = ModuleGraph.current.allDependencies(of: "MartletClient").compactMap { Repository.modules[$0] }
+        let needed = folders.filter { $0.hasPrefix("Sources/System/") }.flatMap { folder in
+            let files = FileManager.default.subpaths(atPath: Repository.root.appending(path: folder).path) ?? []
+            return files.filter { $0.hasSuffix(".h") || $0.hasSuffix(".c") }.flatMap { packages(in: "\(folder)/\($0)") }
+        }
+        #expect(needed.sorted() == ["liblz4-dev", "libsnappy-dev", "libssl-dev", "libzstd-dev", "zlib1g-dev"])
+        let named = packages(in: "Sources/Client/MartletClient/MartletClient.docc/GettingStarted.md")
+        #expect(named.sorted() == needed.sorted())
     }
 
     /// MartletTesting is left out, because it runs a broker.

@@ -392,6 +392,16 @@ def test_cancelled_clients_leave_no_socket_or_thread(registry):
         wait_while_running([program], lambda: len(list((process / "fd").iterdir())) <= 8)
 
 
+def without_headers(folder):
+    """The environment of a build that fails at each header whose package the first page does not name."""
+    headers = ["curl/curl.h", "krb5.h", "krb5/krb5.h", "gssapi/gssapi.h", "gssapi/gssapi_ext.h", "gssapi/gssapi_krb5.h"]
+    headers += ["expat.h", "google/protobuf/descriptor.h", "microhttpd.h", "re2/re2.h", "sqlite3.h", "yaml.h"]
+    for header in headers:
+        (folder / header).parent.mkdir(parents=True, exist_ok=True)
+        (folder / header).write_text('#error "a client must not need this header"\n')
+    return os.environ | {"CPATH": str(folder)}
+
+
 def test_the_first_page_works_by_version(broker, tmp_path):
     page = (ROOT / "Sources/Client/MartletClient/MartletClient.docc/GettingStarted.md").read_text()
     manifest, program = re.findall(r"```swift\n(.*?)```", page, re.DOTALL)[:2]
@@ -404,10 +414,11 @@ def test_the_first_page_works_by_version(broker, tmp_path):
     (tmp_path / "shop/Package.swift").write_text(
         re.sub(r"\.package\(.*\)", f'.package(url: "file://{tmp_path}/martlet", from: "99.0.0")', manifest)
     )
-    assert output("swift", "run", "-q", cwd=tmp_path / "shop") == "written to partition 0 at offset 0\n0 hello\n"
-    assert (tmp_path / "shop/.build/checkouts/martlet").exists() and not list(
-        (tmp_path / "shop/.build").glob("**/MartletRuntime.swiftmodule")
-    )
+    printed = output("swift", "run", "-q", cwd=tmp_path / "shop", env=without_headers(tmp_path / "headers"))
+    assert printed == "written to partition 0 at offset 0\n0 hello\n"
+    assert (tmp_path / "shop/.build/checkouts/martlet").exists()
+    built = {path.stem for path in (tmp_path / "shop/.build").glob("**/*.swiftmodule")}
+    assert built & {"MartletClient", "MartletKafkaMessages", "MartletRuntime"} == {"MartletClient"}
 
 
 def test_no_target_collides_with_one_of_another_package(tmp_path):

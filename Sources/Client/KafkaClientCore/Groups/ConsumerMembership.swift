@@ -1,5 +1,5 @@
 import MartletBytes
-import MartletKafkaMessages
+import MartletClientMessages
 import MartletKafkaProtocol
 
 /// One member of a group whose coordinator assigns the partitions (KIP-848): no I/O, no clock.

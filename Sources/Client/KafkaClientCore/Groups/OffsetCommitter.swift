@@ -1,7 +1,7 @@
 import MartletBytes
+import MartletClientMessages
 import MartletCollections
 import MartletKafkaConnections
-import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletNetworking
 

@@ -1,5 +1,5 @@
 import MartletBytes
-import MartletKafkaMessages
+import MartletClientMessages
 import MartletKafkaProtocol
 import MartletNetworking
 

@@ -1,6 +1,6 @@
 import MartletBytes
+import MartletClientMessages
 import MartletKafkaConnections
-import MartletKafkaMessages
 import MartletKafkaProtocol
 import MartletNetworking
 

@@ -1,7 +1,7 @@
 public import FoundationEssentials
 import MartletBytes
+import MartletClientMessages
 import MartletKafkaClientCore
-import MartletKafkaMessages
 
 /// A record to be written. ``Topic`` makes them from typed keys and values.
 public struct ProducerRecord: Sendable {

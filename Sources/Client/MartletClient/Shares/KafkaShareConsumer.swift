@@ -1,6 +1,6 @@
+import MartletClientMessages
 import MartletCollections
 import MartletKafkaClientCore
-import MartletKafkaMessages
 
 /// Works on a topic as on a queue, as a member of a share group (KIP-932). See <doc:Queues>.
 ///

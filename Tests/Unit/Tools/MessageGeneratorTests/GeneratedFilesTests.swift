@@ -20,7 +20,7 @@ struct GeneratedFilesTests {
             let stored = try String(contentsOf: packageFolder.appendingPathComponent(path), encoding: .utf8)
             #expect(stored == text, "run `make generate`: \(path)")
         }
-        for module in ["KafkaProtocol", "KafkaMessages"] {
+        for module in ["KafkaProtocol", "ClientMessages", "KafkaMessages"] {
             let folder = packageFolder.appendingPathComponent("Sources/Wire/\(module)/Generated")
             for name in try FileManager.default.contentsOfDirectory(atPath: folder.path) {
                 #expect(files["Sources/Wire/\(module)/Generated/\(name)"] != nil, "\(name) is not generated any more")

@@ -1,5 +1,5 @@
 import MartletBytes
-import MartletKafkaMessages
+import MartletClientMessages
 import MartletKafkaProtocol
 
 /// One member of a classic group, as it speaks with the coordinator: no I/O, no clock.

@@ -1,5 +1,5 @@
 import MartletBytes
-import MartletKafkaMessages
+import MartletClientMessages
 import MartletKafkaProtocol
 
 /// The subscriptions and assignments of a classic group's members, which brokers pass on as opaque bytes.
