@@ -23,7 +23,8 @@ extension KafkaClient {
         public var requestTimeout = Duration.seconds(30)
         /// How long a call is retried, by default 60 s: `default.api.timeout.ms`. Records have their own timeout.
         public var callTimeout = Duration.seconds(60)
-        /// How long the last flush, commit or abort may delay a scope that has to end, by default 5 s.
+        /// How long the last flush, commit or abort may delay a scope that has to end, by default 5 s. It is also how long
+        /// a consumer or a stream application waits for brokers after its `finish()`.
         public var closeTimeout = Duration.seconds(5)
         /// Gets the events that no call can throw, such as a broken connection. By default warnings go to standard error.
         public var logHandler: any KafkaLogHandler = StandardErrorLogHandler()

@@ -43,6 +43,9 @@ public struct KafkaClient: Sendable {
     }
 
     /// Makes ``run()`` end gracefully. Finish the consumers first, since they cannot commit afterwards.
+    ///
+    /// Calls of the admin fail at once. Records of ``producer`` keep their ``KafkaProducer/Configuration/deliveryTimeout``,
+    /// since nobody would send them again. Cancel ``run()`` to give them only ``Configuration/closeTimeout``.
     public func finish() { finishRequested.resolve(.success(())) }
 
     /// Connects to a cluster, runs `body`, and closes everything that the client has opened.

@@ -33,7 +33,13 @@ public struct KafkaConsumer: Sendable {
     ///
     /// The record in hand is finished, and then the handlers return and the sequences end. At the end of the consumer's
     /// scope, the processed records are committed as usual.
-    public func finish() { queue.withLock { $0.isFinished = true } }
+    ///
+    /// From now on the consumer's calls and ``TransactionalProducer/processRecords(from:maximumRecords:_:)`` wait only
+    /// ``KafkaClient/Configuration/closeTimeout`` for brokers that are away. What is not committed then is read again.
+    public func finish() {
+        queue.withLock { $0.isFinished = true }
+        driver.shutdown.begin()
+    }
 
     /// Whether no more records follow, because of ``finish()`` or of `untilEnd`.
     public var hasEnded: Bool { queue.withLock { $0.hasEnded } }

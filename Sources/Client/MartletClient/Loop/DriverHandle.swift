@@ -3,13 +3,18 @@ import MartletKafkaConnections
 /// Lets tasks call a driver on its event loop. After the driver is closed, all calls throw `closed`.
 package struct DriverHandle<Target: Driver>: Sendable {
     package let thread: ClientThread
+    /// A consumer begins it at its `finish()`.
+    let shutdown: Shutdown
     private let id = uniqueNumber()
 
     /// Has the driver made, and does not wait for that. If the thread has ended, `make` is never called.
     package init(on thread: ClientThread, _ make: @escaping @Sendable (LoopContext) -> Target) {
         self.thread = thread
+        shutdown = Shutdown(on: thread)
         thread.post { [id] context in context.add(make(context), id: id) }
     }
+
+    private var limitingShutdown: Shutdown { Shutdown.current ?? shutdown }
 
     /// Throws `closed` unless the driver exists.
     func checkIsOpen() async throws { try await perform { _ in } }
@@ -38,7 +43,9 @@ package struct DriverHandle<Target: Driver>: Sendable {
         async throws -> Value
     {
         try Task.checkCancellation()
-        return try await start(isChange: isChange, job).value()
+        try limitingShutdown.checkHasTimeLeft()
+        let promise = start(isChange: isChange, job)
+        return try await limitingShutdown.watch(promise, isChange: isChange) { try await promise.value() }
     }
 
     /// A call with a second driver of the same thread.
@@ -46,13 +53,14 @@ package struct DriverHandle<Target: Driver>: Sendable {
         async throws
     {
         precondition(thread.isSame(as: other.thread), "a job runs on one thread")
+        try limitingShutdown.checkHasTimeLeft()
         let promise = Promise<Void>()
         thread.post { [reply = Reply(promise)] in
             if let target = $0.drivers[id] as? Target, let other = $0.drivers[other.id] as? Other {
                 job(target, other, reply)
             }
         }
-        try await promise.value()
+        try await limitingShutdown.watch(promise, isChange: false) { try await promise.value() }
     }
 
     /// For work that should complete in a cancelled task too. It has `closeTimeout` from the cancellation on, and then
@@ -61,14 +69,14 @@ package struct DriverHandle<Target: Driver>: Sendable {
     /// - Parameter isUrgent: whether that time runs from now.
     func finish(isUrgent: Bool = false, _ job: @escaping @Sendable (Target, Reply<Void>) -> Void) async throws {
         let promise = start(isChange: true, job)
-        let timeout = KafkaError(.unavailable, "no response within closeTimeout").with { $0.isInDoubt = true }
+        let timeout = KafkaError.closeTimeout(isInDoubt: true)
         let startTimer: @Sendable () -> Void = {
             thread.post { context in
                 _ = context.loop.schedule(after: context.settings.closeTimeout) { promise.resolve(.failure(timeout)) }
             }
         }
         if isUrgent { startTimer() }
-        try await promise.value(onCancel: startTimer)
+        try await limitingShutdown.watch(promise, isChange: true) { try await promise.value(onCancel: startTimer) }
     }
 
     private func start<Value>(isChange: Bool, _ job: @escaping @Sendable (Target, Reply<Value>) -> Void) -> Promise<

@@ -28,7 +28,7 @@ public struct KafkaProducer: Sendable {
         let result = Promise<RecordMetadata>()
         let wait = try admit(record, isAwaited: true, delivery: { result.resolve($0) })
         if let wait { try await awaitMemory(wait) }
-        return try await result.value()
+        return try await awaitBrokers(result)
     }
 
     /// Writes records together, and returns their offsets in the same order. It is not atomic: that takes a
@@ -48,7 +48,7 @@ public struct KafkaProducer: Sendable {
             }
             areAccepted = true
             driver.post { $0.flush(Reply(Promise())) }
-            for result in results { written.append(try await result.value()) }
+            for result in results { written.append(try await awaitBrokers(result)) }
             return written
         } catch let error as KafkaError {
             // A failed record's error covers only that record. Any other accepted record puts the call in doubt.
@@ -136,6 +136,11 @@ public struct KafkaProducer: Sendable {
 
     private func awaitMemory(_ wait: SendBuffer.Wait) async throws {
         defer { buffer.withLock { $0.withdraw(ticket: wait.ticket) } }
-        try await wait.promise.value()
+        try await awaitBrokers(wait.promise)
+    }
+
+    private func awaitBrokers<Value>(_ promise: Promise<Value>) async throws -> Value {
+        guard let shutdown = Shutdown.current else { return try await promise.value() }
+        return try await shutdown.watch(promise, isChange: true) { try await promise.value() }
     }
 }

@@ -44,7 +44,7 @@ public struct KafkaShareConsumer: Sendable {
         ///
         /// - Throws: `CancellationError`, or a final error such as `authorization`.
         public func next(isolation: isolated (any Actor)? = #isolation) async throws -> Delivery? {
-            while !consumer.isFinished.withLock({ $0 }) {
+            while !consumer.driver.shutdown.hasBegun {
                 if !Task.isCancelled, let (record, receipt) = consumer.queue.withLock({ $0.popFirst() }) {
                     return Delivery(record: record, receipt: receipt, driver: consumer.driver)
                 }
@@ -56,15 +56,18 @@ public struct KafkaShareConsumer: Sendable {
 
     let driver: DriverHandle<ShareDriver>
     let queue: ShareDriver.Queue
-    let isFinished = Shared(false)
 
     /// The records, in no order unless the group has one by key. More are fetched only when all are handed out and another is requested.
     public var deliveries: Deliveries { Deliveries(consumer: self) }
 
     /// Ends ``deliveries`` for a graceful shutdown. The records in hand can still be acknowledged. Any thread may call it.
+    ///
+    /// From now on ``commit()`` and the end of the scope wait only ``KafkaClient/Configuration/closeTimeout`` for brokers
+    /// that are away.
     public func finish() {
-        isFinished.withLock { $0 = true }
+        // The wait for records has to end before its timer starts.
         driver.post { $0.finish() }
+        driver.shutdown.begin()
     }
 
     /// Waits until the acknowledgements so far are durable. They are sent without this call, too.

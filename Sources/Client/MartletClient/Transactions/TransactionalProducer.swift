@@ -58,8 +58,10 @@ public struct TransactionalProducer: Sendable {
         while true {
             let records = try await consumer.poll(maximumRecords: maximumRecords)
             if records.isEmpty { return }
-            try await retrying(unless: { consumer.hasEnded }) {
-                try await withTransaction(consuming: records, from: consumer, body)
+            try await consumer.driver.shutdown.limit {
+                try await retrying(unless: { consumer.hasEnded }) {
+                    try await withTransaction(consuming: records, from: consumer, body)
+                }
             }
         }
     }

@@ -72,6 +72,9 @@ public struct StreamsApplication: Sendable {
     public func run() async throws { try await worker.run() }
 
     /// Makes ``run()`` commit, save the state, leave the group and return. Any thread may call it.
+    ///
+    /// It waits at most the client's `closeTimeout` for brokers that are away. What is not committed then is processed again
+    /// at the next start.
     public func finish() { worker.finish() }
 
     /// Returns the committed value of a key, or nil if it has none.

@@ -11,7 +11,7 @@ actor Worker: StateSource {
     let configuration: StreamsApplication.Configuration
     private let plan: TopologyPlan
     private let commitLimit: CommitLimit
-    private let isFinished = Shared(false)
+    private let shutdown: Shutdown
     private var isRunning = false
     private var restarts: RestartLimit
     private var database: StateDatabase?
@@ -20,6 +20,7 @@ actor Worker: StateSource {
     init(topology: Topology, client: KafkaClient, configuration: StreamsApplication.Configuration) throws {
         self.client = client
         self.configuration = configuration
+        shutdown = Shutdown(on: client.driver.thread)
         commitLimit = CommitLimit(
             maximumBytes: configuration.cacheBytes / 4, transactionTimeout: configuration.transactionTimeout)
         restarts = RestartLimit(timeout: configuration.restartTimeout)
@@ -31,18 +32,18 @@ actor Worker: StateSource {
 
     nonisolated var applicationID: String { configuration.id }
 
-    nonisolated func finish() { isFinished.withLock { $0 = true } }
+    nonisolated func finish() { shutdown.begin() }
 
     func run() async throws {
         guard !isRunning else { throw KafkaError(.invalidState, "the application runs already") }
         isRunning = true
         defer { isRunning = false }
         restarts = RestartLimit(timeout: configuration.restartTimeout)
-        while !isFinished.withLock({ $0 }) {
+        while !shutdown.hasBegun {
             restarts.sessionBegan(at: .now)
             let failure: any Error
             do {
-                return try await runSession()
+                return try await shutdown.limit { try await runSession() }
             } catch let error as StreamsError where error.code == .damagedState {
                 client.reporter.log(.warning, "the local state is deleted, and will be restored", ["error": "\(error)"])
                 try StateDatabase.remove(from: configuration.stateDirectory)
@@ -51,9 +52,11 @@ actor Worker: StateSource {
                 client.reporter.log(.error, "a stream application has lost state", ["error": "\(error)"])
                 failure = error
             } catch let error as KafkaError where Self.isPassing(error) {
-                client.reporter.log(.warning, "a stream application starts again", ["error": "\(error)"])
+                let outcome = shutdown.hasBegun ? "ends without its last commit" : "starts again"
+                client.reporter.log(.warning, "a stream application \(outcome)", ["error": "\(error)"])
                 failure = error
             }
+            if shutdown.hasBegun { return }
             let mayRestart = restarts.allowsRestart(at: .now)
             guard mayRestart else { throw failure }
             try await Task.sleep(for: Self.pauseBetweenSessions)
@@ -90,7 +93,7 @@ actor Worker: StateSource {
         self.session = session
         defer { self.session = nil }
         defer { if session.hasCommitted { restarts.sessionCommitted() } }
-        try await session.run(on: self) { isFinished.withLock { $0 } }
+        try await session.run(on: self) { shutdown.hasBegun }
     }
 
     private var consumerConfiguration: KafkaConsumer.Configuration {
