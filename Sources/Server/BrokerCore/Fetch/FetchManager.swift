@@ -32,11 +32,13 @@ package final class FetchManager {
     /// `fetch.max.bytes`.
     let maximumFetchBytes: Int
     var queue: FetchQueue
+    let wideRequests: WideFetchQueue
     /// When other brokers have fetched last.
     package var followers: [NodeID: MonotonicTime] = [:]
 
     init(loop: EventLoop, host: PartitionHost, relays: PartitionRelays, settings: BrokerConfiguration.Network) {
         queue = FetchQueue(partitionsInTick: settings.fetchedPartitionsInTick)
+        wideRequests = WideFetchQueue(loop: loop, partitionsInTick: settings.fetchedPartitionsInTick)
         maximumFetchBytes = settings.maximumFetchBytes
         self.loop = loop
         self.host = host
@@ -46,6 +48,28 @@ package final class FetchManager {
         sessions = FetchSessionCache(
             capacity: settings.fetchSessionSlots, shard: host.peers.index.rawValue,
             shardCount: host.environment.shardCount)
+    }
+
+    enum Admission {
+        case admitted
+        /// The fetch has its turn in the `WideFetchQueue`, and reads at once.
+        case admittedInTurn
+        /// The request is served again later, from its beginning.
+        case postponed
+    }
+
+    /// Decides whether a request is parsed now. It may have to wait for its own consumer, or for other wide requests.
+    @inline(__always)
+    func admit(_ session: ClientSession, requestBytes: Int) -> Admission {
+        if session.fetchPace.wasShortened {
+            guard !session.connection.hasUnsentOutput else {
+                session.connection.waitForUnsentOutput(completion: session.postpone())
+                return .postponed
+            }
+            session.fetchPace.shortenedResponseWasTaken()
+        }
+        guard requestBytes >= wideRequests.requestBytes, session.peerKind != .broker else { return .admitted }
+        return wideRequests.admit(session) ? .admittedInTurn : .postponed
     }
 
     /// Schedules a parked fetch to read at the end of this tick, after the disk work, or of a later one.
@@ -64,6 +88,7 @@ package final class FetchManager {
         }
         if !queue.isEmpty { loop.requestTick() }
         queue.endTick()
+        wideRequests.finishTick()
     }
 
     /// Finds out where the partition that a client named is served.

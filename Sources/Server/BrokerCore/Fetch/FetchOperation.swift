@@ -52,6 +52,8 @@ final class FetchOperation: ParkedFetch {
     private let copyLimit: Int
     /// Those bytes so far: of this shard's partitions while it reads, and of the whole response after `trim`.
     private var copiedBytes = 0
+    /// Whether the present read is the fetch's turn in the `WideFetchQueue`. It then takes no time from the `FetchQueue`.
+    private var hasWideTurn = false
     /// Whether the fetch has waited for memory, and has got it.
     private var hasMemory = false
 
@@ -60,7 +62,7 @@ final class FetchOperation: ParkedFetch {
         self.session = session
         self.request = request
         self.context = context
-        let isOfBroker = request.options.replicaID >= 0 || session.connection.isExemptFromBudget
+        let isOfBroker = request.options.replicaID >= 0 || session.peerKind == .broker
         copyLimit = isOfBroker ? .max : session.fetchPace.copyLimit(minimumBytes: request.limits.minimumBytes)
     }
 
@@ -68,9 +70,10 @@ final class FetchOperation: ParkedFetch {
 
     /// Serves the request. Unless that ends at once, the connection serves no other request until the response.
     ///
-    /// - Parameter hasTurn: whether the request has waited in the `FetchQueue` already.
-    func start(hasTurn: Bool) {
-        if isOfFollower || hasTurn || manager.queue.hasTime {
+    /// - Parameter hasWideTurn: whether the `WideFetchQueue` has admitted the request.
+    func start(hasWideTurn: Bool) {
+        self.hasWideTurn = hasWideTurn
+        if isOfFollower || hasWideTurn || manager.queue.hasTime {
             read()
         } else {
             state = .parked
@@ -122,8 +125,16 @@ final class FetchOperation: ParkedFetch {
             bytes += reads[index].fetched.byteCount
             copiedBytes += reads[index].fetched.copiedBytes
         }
-        manager.queue.countRead(by: self, partitions: readCount, bytes: bytes - bytesBefore)
-        elsewhere.forEachBatch { owner, partitions in read(partitions, on: owner) }
+        var countElsewhere = 0
+        elsewhere.forEachBatch { owner, partitions in
+            countElsewhere += partitions.count
+            read(partitions, on: owner)
+        }
+        if hasWideTurn {
+            manager.wideRequests.readBegan(by: self, partitionsElsewhere: countElsewhere)
+        } else {
+            manager.queue.countRead(by: self, partitions: readCount, bytes: bytes - bytesBefore)
+        }
         if outstanding == 0 { finishReading() }
     }
 
@@ -201,6 +212,8 @@ final class FetchOperation: ParkedFetch {
 
     /// Responds or parks, now that all partitions are read.
     private func finishReading() {
+        if hasWideTurn { manager.wideRequests.readEnded(by: self) }
+        hasWideTurn = false
         guard !session.isClosed else { return end() }
         // Others may have taken memory while other shards or the disk were read.
         maximumBytes = min(maximumBytes, session.connection.outputAllowance)

@@ -12,7 +12,7 @@ struct FetchPace {
     private var copyLimit = FetchPace.firstCopyLimit
     /// Whether the last response has left out records. The next fetch then waits until the peer has taken that response.
     private(set) var wasShortened = false
-    /// Whether the request that is served next has waited for its turn already.
+    /// Whether the request that is served next has had its wait in the `WideFetchQueue`.
     var hasTurn = false
 
     /// A response is full once it has copied so many bytes. Records that go directly from a file to the socket do not count.

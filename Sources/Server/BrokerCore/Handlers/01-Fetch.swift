@@ -122,7 +122,7 @@ enum FetchHandler {
             reply: context.reply, options: options, limits: limits(parameters, context: context),
             sessionID: hasEnded ? 0 : fetchContext.id, isFull: isFull, rack: rack)
         let operation = FetchOperation(request, context: fetchContext, session: context.session, manager: manager)
-        operation.start(hasTurn: admission == .admittedInTurn)
+        operation.start(hasWideTurn: admission == .admittedInTurn)
     }
 
     /// Moves a follower's connection to the shard that owns all partitions of its new session, if that is another one.
