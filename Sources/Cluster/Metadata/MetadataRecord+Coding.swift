@@ -40,7 +40,7 @@ private enum RecordType: UInt16 {
         switch self {
         case .partition: 3
         case .brokerRegistration: 2
-        case .brokerFencing, .leaderEpochRise, .topic: 1
+        case .brokerFencing, .leaderEpochRise, .topic, .ruleOwner: 1
         default: 0
         }
     }
@@ -95,6 +95,7 @@ extension MetadataRecord {
         case .topic(let record): record.replication == nil ? 0 : 1
         case .partition(let record): record.state.recordVersion
         case .leaderEpochRise(let record): record.lowestEpoch == 0 ? 0 : 1
+        case .ruleOwner: 1
         default: 0
         }
     }
@@ -181,7 +182,7 @@ extension MetadataRecord {
         case .removal: .removal(try RemovalRecord(from: &cursor))
         case .replicationChoice: .replicationChoice(try ReplicationChoiceRecord(from: &cursor))
         case .acl: .acl(try AclRecord(from: &cursor))
-        case .ruleOwner: .ruleOwner(try RuleOwnerRecord(from: &cursor))
+        case .ruleOwner: .ruleOwner(try RuleOwnerRecord(version, from: &cursor))
         case .configuration: .configuration(try ConfigurationRecord(from: &cursor))
         case .settingAuthor: .settingAuthor(try SettingAuthorRecord(from: &cursor))
         case .producerIds: .producerIds(try ProducerIdsRecord(from: &cursor))

@@ -9,6 +9,7 @@ public struct RuleOwnerRecord: Sendable, Equatable {
     public static let maximumOwners = 256
 
     public var rule: MirroredRule
+    /// Empty in a removal of all owners, which only version 0 of the record has.
     public var owner: String
     public var isRemoval: Bool
 
@@ -29,7 +30,7 @@ extension ClusterImage {
     public func owners(of rule: MirroredRule) -> [String] { ruleOwners[rule] ?? [] }
 
     mutating func applyOwner(_ record: RuleOwnerRecord) {
-        var files = owners(of: record.rule).filter { $0 != record.owner }
+        var files = record.owner.isEmpty ? [] : owners(of: record.rule).filter { $0 != record.owner }
         if !record.isRemoval { files.append(record.owner) }
         ruleOwners[record.rule] = files.isEmpty ? nil : Array(files.suffix(RuleOwnerRecord.maximumOwners))
     }
@@ -50,9 +51,9 @@ extension RuleOwnerRecord {
         writer.write(isRemoval)
     }
 
-    init(from cursor: inout ByteCursor) throws(DecodeError) {
+    init(_ version: UInt8, from cursor: inout ByteCursor) throws(DecodeError) {
         rule = try MirroredRule(from: &cursor)
         owner = try cursor.field()
-        isRemoval = try cursor.bool()
+        isRemoval = version == 0 ? owner.isEmpty : try cursor.bool()
     }
 }

@@ -228,6 +228,20 @@ import Testing
         #expect(try decode(bytes(record)) == record)
     }
 
+    @Test func theFirstVersionOfAnOwnerHasNoFlag() throws {
+        let rule = MirroredRule.quota(ClientQuotaEntity([.init(kind: .user, name: "u")]), key: "k")
+        var image = ClusterImage.empty
+        for owner in ["/f", ""] {
+            var stored = bytes(.ruleOwner(RuleOwnerRecord(rule: rule, owner: owner)))
+            stored[2] = 0
+            stored.removeLast()
+            let expected = RuleOwnerRecord(rule: rule, owner: owner, isRemoval: owner.isEmpty)
+            #expect(try decode(stored) == .ruleOwner(expected))
+            image.applyOwner(expected)
+            #expect(image.owners(of: rule) == (owner.isEmpty ? [] : [owner]))
+        }
+    }
+
     @Test func aRoundAddsFewBytesForEachPartition() {
         let records = RemoteRecord.records(of: MetadataRecordTests.pointerChanges(count: 2_500))
         #expect(records.count == 3)
