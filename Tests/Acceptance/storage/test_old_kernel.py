@@ -53,14 +53,13 @@ def test_more_partitions_than_files_are_written(make_broker):
 
 @pytest.mark.nightly
 def test_bytes_that_are_not_cached_are_not_the_end_of_a_file(make_broker):
-    broker = make_broker(settings={"martlet.shards": 1})
-    use_old_kernel(broker)
-    broker.start()
-    clients.create_topic(broker, "t")
-    values = backups.numbers(0, 100)
-    backups.produce(broker, "t", values)
-    assert broker.stop() == 0
-    assert backups.values(broker.start(), "t") == values
+    """A fetch copies the records of the files that it may not keep open."""
+    broker = start_with_few_files(make_broker)
+    wait_until(lambda: len(acknowledged_partitions(broker)) == MORE_PARTITIONS_THAN_FILES)
+    offsets = dict.fromkeys(range(MORE_PARTITIONS_THAN_FILES), 0)
+    with contextlib.closing(Raw(broker, timeout=120)) as raw:
+        rows = raw.call("Fetch", 11, **wire.fetch_values("t", offsets))["responses"][0]["partitions"]
+    assert [(row["errorCode"], b"a record" in row["records"]) for row in rows] == [(0, True)] * len(offsets)
 
 
 @pytest.mark.nightly
