@@ -405,9 +405,9 @@ def test_pruning_removes_what_a_file_has_set_and_no_longer_names(make_broker, tm
 @pytest.mark.martlet
 def test_a_rule_stays_until_the_last_file_drops_it(make_broker, tmp_path):
     broker = make_broker(settings=AUTHORIZER | {"super.users": "User:ANONYMOUS"}).start()
-    both = """
-        acls: [{principal: shop, role: read, topics: [orders]}]
-        quotas: [{clientId: export, limits: {consumer_byte_rate: 5}}]\n"""
+    neither = "topics: [{name: orders}]\n"
+    both = neither + "acls: [{principal: shop, role: read, topics: [orders]}]\n"
+    both += "quotas: [{clientId: export, limits: {consumer_byte_rate: 5}}]\n"
 
     def apply_file(path, text, *options):
         (tmp_path / path).parent.mkdir(exist_ok=True)
@@ -416,7 +416,7 @@ def test_a_rule_stays_until_the_last_file_drops_it(make_broker, tmp_path):
 
     apply_file("first/access.yaml", both)
     apply_file("second/access.yaml", both)
-    dropped = apply_file("second/access.yaml", "topics: []\n")
+    dropped = apply_file("second/access.yaml", neither)
     assert dropped.stdout == UNCHANGED
     assert dropped.stderr.count(f"declared by {tmp_path}/first/access.yaml") == 2
     apply_file("first/access.yaml", both, "--check")
@@ -424,7 +424,7 @@ def test_a_rule_stays_until_the_last_file_drops_it(make_broker, tmp_path):
     # Its former path does not keep the rules of a file that has moved.
     (tmp_path / "first/access.yaml").unlink()
     apply_file("first/moved.yaml", both)
-    assert apply_file("first/moved.yaml", "topics: []\n").stdout.endswith("made 2 changes\n")
+    assert apply_file("first/moved.yaml", neither).stdout.endswith("made 2 changes\n")
 
 
 def test_a_dry_run_foresees_that_a_subnet_needs_a_feature_level(access):

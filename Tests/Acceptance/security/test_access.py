@@ -11,6 +11,7 @@ from testkit import brokers, clients, hostile, http_api, sasl, secured, transact
 from testkit.authorization import rule_filter
 from testkit.clusters import Cluster
 from testkit.hostile import Peer
+from testkit.raw import Raw
 from testkit.secured import AUTHORIZER, Secured
 from testkit.transaction_protocol import Request, coordinator, errors
 from testkit.waiting import wait_until
@@ -73,22 +74,22 @@ def test_a_role_is_granted_explained_kept_and_revoked(broker):
 def test_the_next_user_of_a_name_inherits_no_grant(broker):
     def create_again():
         broker.add_users("alice", client=broker.client())
-        return run(broker, "topic describe orders.eu", user="alice").returncode
+        return "orders.eu" in call(broker, "topic list", user="alice")
 
     call(broker, "acl grant alice describe 'orders.*'")
     call(broker, "acl deny alice describe orders.cards")
     call(broker, "user delete alice --keep-acls")
-    assert create_again() == 0
+    assert create_again()
     removed = "removed ACL: allow User:alice to describe topic orders.*"
     assert call(broker, "user delete alice") == f"deleted the user alice\n{removed}\n"
-    assert create_again() == 1
+    assert not create_again()
     assert "orders.cards" in call(broker, "acl list alice")
 
 
 def test_settings_that_decide_whom_a_broker_trusts_need_alter(broker):
     def error_code(name, value, resource="1"):
         row = {"resourceType": 4, "resourceName": resource, "configs": [{"name": name, "value": value}]}
-        (response,) = Peer(broker).call("IncrementalAlterConfigs", 1, resources=[row], validateOnly=True)["responses"]
+        (response,) = Raw(broker).call("IncrementalAlterConfigs", 1, resources=[row], validateOnly=True)["responses"]
         return response["errorCode"]
 
     changes = [
@@ -102,7 +103,7 @@ def test_settings_that_decide_whom_a_broker_trusts_need_alter(broker):
     assert {error_code(*change) for change in changes} == {CLUSTER_AUTHORIZATION_FAILED}
     # The older request removes the settings that it leaves out.
     call(broker, "config set --broker default martlet.authorizer.mode=enforce")
-    replaced = Peer(broker).call("AlterConfigs", 2, resources=[{"resourceType": 4, "resourceName": "", "configs": []}])
+    replaced = Raw(broker).call("AlterConfigs", 2, resources=[{"resourceType": 4, "resourceName": "", "configs": []}])
     assert replaced["responses"][0]["errorCode"] == CLUSTER_AUTHORIZATION_FAILED
     call(broker, "acl grant ANONYMOUS alter --cluster")
     assert CLUSTER_AUTHORIZATION_FAILED not in {error_code(*change) for change in changes}
