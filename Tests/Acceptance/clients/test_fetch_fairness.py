@@ -55,10 +55,15 @@ def test_a_fetch_goes_on_behind_partitions_that_need_the_disk(broker):
         assert next_offsets(connection.receive()[1])[1] == dict.fromkeys(served, 1)
 
 
-def test_consumers_that_do_not_fit_into_a_tick_are_served_in_later_ones(broker):
-    cli.call(broker, "topic", "create", "t", "--partitions", "200")
+@pytest.mark.parametrize("partitions", [200, 400], ids=["narrow", "wide"])
+def test_consumers_that_do_not_fit_into_a_tick_are_served_in_later_ones(broker, partitions):
+    cli.call(broker, "topic", "create", "t", "--partitions", str(partitions))
     consumers = [raw.Raw(broker) for _ in range(20)]
     for consumer in consumers:
-        send_fetch(consumer, dict.fromkeys(range(200), 0), maxWaitMs=600_000)
+        send_fetch(consumer, dict.fromkeys(range(partitions), 0), maxWaitMs=600_000)
+    consumers.pop(10).close()
     produce(raw.Raw(broker), 0)
-    assert [next_offsets(consumer.receive()[1])[1] for consumer in consumers] == [{0: 1}] * 20
+    assert [next_offsets(consumer.receive()[1])[1] for consumer in consumers] == [{0: 1}] * 19
+    for consumer in consumers:
+        send_fetch(consumer, dict.fromkeys(range(partitions), 0))
+    assert [next_offsets(consumer.receive()[1])[1] for consumer in consumers] == [{0: 1}] * 19

@@ -131,7 +131,7 @@ final class FetchOperation: ParkedFetch {
             read(partitions, on: owner)
         }
         if hasWideTurn {
-            manager.wideRequests.readBegan(by: self, partitionsElsewhere: countElsewhere)
+            manager.wideRequests.readBegan(for: session, partitionsElsewhere: countElsewhere)
         } else {
             manager.queue.countRead(by: self, partitions: readCount, bytes: bytes - bytesBefore)
         }
@@ -212,7 +212,7 @@ final class FetchOperation: ParkedFetch {
 
     /// Responds or parks, now that all partitions are read.
     private func finishReading() {
-        if hasWideTurn { manager.wideRequests.readEnded(by: self) }
+        if hasWideTurn { manager.wideRequests.readEnded(for: session) }
         hasWideTurn = false
         guard !session.isClosed else { return end() }
         // Others may have taken memory while other shards or the disk were read.

@@ -14,6 +14,8 @@ struct FetchPace {
     private(set) var wasShortened = false
     /// Whether the request that is served next has had its wait in the `WideFetchQueue`.
     var hasTurn = false
+    /// Whether that queue has admitted any request of the connection.
+    var hasHadWideTurn = false
 
     /// A response is full once it has copied so many bytes. Records that go directly from a file to the socket do not count.
     ///
