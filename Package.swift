@@ -14,6 +14,8 @@ let openSSL = [":libssl.a", ":libcrypto.a"]
 let productSettings: [SwiftSetting] = [
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"), .enableUpcomingFeature("InternalImportsByDefault"),
 ]
+/// Lets the tests of MartletStreams turn on a `PlantedStreamBug`. No release and no other package has it.
+let plantedStreamBugs: [SwiftSetting] = variant == nil ? [] : [.define("PLANTED_STREAM_BUGS")]
 
 // MARK: - Targets
 
@@ -474,8 +476,11 @@ let clientTargets: [Target] = [
     library(
         "Client/MartletStreams",
         ["CSQLite", "Clocks", "KafkaClientCore", "MartletAdmin", "MartletClient", "MartletCollections", "Records"],
-        links: [":libsqlite3.a", "m"], release: .speedAcrossModules, settings: productSettings),
-    tests("Client/MartletStreams", ["Bytes", "MartletAdmin", "MartletClient", "MartletTesting"]),
+        links: [":libsqlite3.a", "m"], release: .speedAcrossModules,
+        settings: productSettings + plantedStreamBugs),
+    tests(
+        "Client/MartletStreams", ["Bytes", "MartletAdmin", "MartletClient", "MartletTesting"],
+        settings: plantedStreamBugs),
     library(
         "Client/SchemaClient",
         [
@@ -799,12 +804,14 @@ func executable(_ path: String, _ dependencies: [String] = [], exclude: [String]
 }
 
 /// The tests of a target, at the same path below `Tests/Unit`.
-func tests(_ path: String, _ dependencies: [String] = [], exclude: [String] = [], resources: [Resource] = [])
-    -> Target
-{
+func tests(
+    _ path: String, _ dependencies: [String] = [], exclude: [String] = [], resources: [Resource] = [],
+    settings: [SwiftSetting] = []
+) -> Target {
     .testTarget(
         name: "\(name(path))Tests", dependencies: modules([path, "TestSupport"] + dependencies),
-        path: "Tests/Unit/\(path)Tests", exclude: exclude, resources: resources, swiftSettings: swiftSettings())
+        path: "Tests/Unit/\(path)Tests", exclude: exclude, resources: resources,
+        swiftSettings: swiftSettings() + settings)
 }
 
 func testSupport(

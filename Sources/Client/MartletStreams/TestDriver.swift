@@ -2,35 +2,53 @@ public import FoundationEssentials
 public import MartletClient
 import MartletClocks
 
-/// Runs a topology without a broker, with one partition for each topic and its state in memory.
+/// Runs a topology without a broker, with its state in memory.
 ///
 /// Each record is processed and committed before the call that writes it returns. The operators and the stores are those
-/// of a ``StreamsApplication``. One task at a time may use it.
-/// It has no backlogs, so a window behind a repartitioning closes at once.
+/// of a ``StreamsApplication``, so the results are those of a live one that gets the same records in the same order.
+/// One task at a time may use it.
 public final class TestDriver {
     /// The time by which timers of the wall clock fire. It starts in 1970.
+    ///
+    /// A record is from the future if it is ahead of both this time and the machine's clock.
     public private(set) var wallClock = Date(timeIntervalSince1970: 0)
 
     private let plan: TopologyPlan
+    private let partitionCount: Int
+    private let producer = KafkaProducer.Configuration()
     private var tasks: [StreamTask] = []
-    private var nextOffsets: [String: Int64] = [:]
+    private var nextOffsets: [TopicPartition: Int64] = [:]
     private var unread: [String: [ConsumerRecord]] = [:]
 
+    /// - Parameters:
+    ///   - topology: what it runs.
+    ///   - errorPolicy: as that of an application.
+    ///   - latePolicy: as that of an application. See ``readLateRecords()``.
+    ///   - partitions: of each topic. Each partition has its own stream time.
     /// - Throws: `invalidTopology`.
-    public init(_ topology: Topology, errorPolicy: ErrorPolicy = .stop) throws {
+    public init(
+        _ topology: Topology, errorPolicy: ErrorPolicy = .stop, latePolicy: LatePolicy = .writeToTopic,
+        partitions: Int = 1
+    ) throws {
+        guard partitions > 0 else { throw StreamsError(.invalidTopology, "a topic has at least one partition") }
         plan = try topology.makePlan(applicationID: "test")
+        partitionCount = partitions
         let database = try StateDatabase(directory: nil)
-        let producer = KafkaProducer.Configuration()
         let settings = StreamTask.Settings(
-            errorPolicy: errorPolicy, producer: producer, maximumTimeAhead: nil)
+            errorPolicy: errorPolicy, latePolicy: latePolicy, producer: producer, maximumTimeAhead: nil,
+            partitionCount: partitions)
         for subtopology in plan.subtopologies {
-            let stores = try subtopology.stores.map { index in
-                let changelog = Changelog(
-                    topic: plan.changelogName(ofStore: index), topicID: "", validityMs: 0,
-                    maximumRecordBytes: producer.maximumPayloadBytes)
-                return try PartitionStore(changelog: changelog, partition: 0, database: database)
+            for partition in 0..<partitions {
+                let task = try StreamTask(of: subtopology, partition: partition, plan: plan, settings: settings) {
+                    index, sortsDueKeys in
+                    let changelog = Changelog(
+                        topic: plan.changelogName(ofStore: index), topicID: "", validityMs: 0,
+                        maximumRecordBytes: producer.maximumPayloadBytes)
+                    return try PartitionStore(
+                        changelog: changelog, partition: partition, database: database, sortsDueKeys: sortsDueKeys)
+                }
+                tasks.append(task)
             }
-            tasks.append(StreamTask(of: subtopology, partition: 0, plan: plan, stores: stores, settings: settings))
         }
     }
 
@@ -70,6 +88,9 @@ public final class TestDriver {
 
     /// Returns the records that the topology has written to a topic since the last call.
     public func readRecords(of topic: String) -> [ConsumerRecord] { unread.removeValue(forKey: topic) ?? [] }
+
+    /// Returns the records that have gone to the topic for late records since the last call.
+    public func readLateRecords() -> [ConsumerRecord] { readRecords(of: plan.lateTopic) }
 
     /// As ``readRecords(of:)``, with the keys and values decoded.
     ///
@@ -111,35 +132,72 @@ public final class TestDriver {
     private func deliver(_ record: ProducerRecord) -> ConsumerRecord {
         var stamped = record
         stamped.timestamp = record.timestamp ?? wallClock
-        let written = ConsumerRecord(stamped, offset: nextOffsets[record.topic, default: 0])
-        nextOffsets[record.topic] = written.offset + 1
-        for task in tasks {
-            guard let index = task.inputs.firstIndex(where: { $0.partition.topic == record.topic }) else { continue }
-            task.inputs[index].append(written, size: 1)
-        }
+        let keyPartition = record.key.map { producer.partitioner.partition(ofKey: $0, partitionCount: partitionCount) }
+        let chosen = record.partition.flatMap { (0..<partitionCount).contains($0) ? $0 : nil }
+        let partition = TopicPartition(record.topic, chosen ?? keyPartition ?? 0)
+        stamped.partition = partition.partition
+        let written = ConsumerRecord(stamped, offset: nextOffsets[partition, default: 0])
+        nextOffsets[partition] = written.offset + 1
+        for input in tasks.flatMap(\.inputs) where input.partition == partition { input.append(written, size: 1) }
         return written
     }
 
     private func processAll() async throws {
-        repeat {
-            for task in tasks { try await processAndCommit(task) }
-        } while tasks.contains { task in task.inputs.contains { $0.first != nil } }
-    }
-
-    private func processAndCommit(_ task: StreamTask) async throws {
-        for index in task.inputs.indices { task.inputs[index].isCaughtUp = true }
+        var barriers: [(barrier: Barrier, lane: LanePlan, task: StreamTask)] = []
         do {
-            _ = try await task.process(wallTime: WallTime(timestamp: wallClock.eventTime()), limit: .max) { false }
+            repeat {
+                for task in tasks {
+                    try await process(task)
+                    for lane in task.lanes {
+                        if let barrier = lane.takeRequest() { barriers.append((barrier, lane.plan, task)) }
+                    }
+                }
+                for (barrier, lane, task) in barriers where areProcessed(lane.upstream) {
+                    let ends = task.inputs.map { ($0.source, nextOffsets[$0.partition, default: 0]) }
+                    barrier.ends = Dictionary(uniqueKeysWithValues: ends)
+                }
+                barriers.removeAll { $0.barrier.ends != nil }
+            } while !areProcessed(Array(plan.sources.indices))
         } catch {
-            task.rollBack()
+            try discardUnprocessedRecords()
             throw error
         }
+    }
+
+    private func areProcessed(_ sources: [Int]) -> Bool {
+        tasks.flatMap(\.inputs).allSatisfy { !sources.contains($0.source) || $0.unprocessedPosition == nil }
+    }
+
+    private func process(_ task: StreamTask) async throws {
+        for input in task.inputs {
+            input.fetchedOffset = nextOffsets[input.partition, default: 0]
+            input.lag = 0
+        }
+        let wallTime = try wallClock.eventTime()
+        let time = TaskTime(wallTime: wallTime, present: max(wallTime, try Date().eventTime()))
+        _ = try await task.process(at: time, limit: .max) { false }
+        try commit(task)
+    }
+
+    private func commit(_ task: StreamTask) throws {
         for store in task.stores {
             _ = try store.changelogRecords()
             store.didCommit(lastRecord: nil, startedAt: WallTime(timestamp: 0))
         }
-        for record in task.outputs.records { unread[record.topic, default: []].append(deliver(record)) }
+        let outputs = task.outputs.records
         task.clearOutputs()
+        for record in outputs { unread[record.topic, default: []].append(deliver(record)) }
+    }
+
+    /// The record that has failed would otherwise fail again in each call.
+    private func discardUnprocessedRecords() throws {
+        for task in tasks {
+            task.rollBack()
+            for buffer in task.inputs.compactMap(\.buffer) {
+                while try buffer.takeFirst() != nil {}
+            }
+            try commit(task)
+        }
     }
 }
 

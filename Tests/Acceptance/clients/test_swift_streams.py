@@ -33,7 +33,8 @@ SETTINGS = {
 }
 Input = collections.namedtuple("Input", "time topic key number")
 WINDOWS = ["tumbling", "hopping", "session"]
-JOINS = ["table-inner", "table-left", "stream-inner", "stream-left", "stream-outer"]
+TABLE_JOINS = ["table-inner", "table-left"]
+JOINS = ["stream-inner", "stream-left", "stream-outer"]
 
 
 def create(cluster, topics, partitions):
@@ -105,29 +106,43 @@ def write_random_inputs(cluster, generator):
     return written
 
 
-def matched_too_late(inputs, within, grace):
-    """The results without a match of those records whose first match comes after their window and grace.
+def results_that_may_differ(inputs, within, grace):
+    """The results without a match that only MartletStreams may have, and those that only Kafka Streams may have.
 
-    Kafka Streams reports unmatched records some time after that, so a late match may or may not suppress such a result
-    there: see findings/kafka-streams-delays-unmatched-join-results.sh.
+    Kafka Streams reports unmatched records some time after their window and grace, so a later match may or may not
+    suppress such a result there: see findings/kafka-streams-delays-unmatched-join-results.sh. It reports a record that
+    comes after its window at once, even if a match follows within the grace.
     """
-    waiting, found, stream_time = [], set(), 0
+    waiting, matched_too_late, reported_too_early, stream_time = [], set(), set(), 0
     for record in heapq.merge(inputs["left"], inputs["right"], key=lambda each: each.time):
-        for other in list(waiting):
+        for other, arrival in list(waiting):
             if other.topic != record.topic and other.key == record.key and abs(other.time - record.time) <= within:
-                waiting.remove(other)
+                waiting.remove((other, arrival))
+                text = f"{other.number}+null" if other.topic == "left" else f"null+{other.number}"
                 if other.time + within + grace < stream_time:
-                    text = f"{other.number}+null" if other.topic == "left" else f"null+{other.number}"
-                    found.add((other.key, text.encode()))
-        waiting.append(record)
+                    matched_too_late.add((other.key, text.encode()))
+                elif other.time + within < arrival:
+                    reported_too_early.add((other.key, text.encode()))
         stream_time = max(stream_time, record.time)
-    return found
+        waiting.append((record, stream_time))
+    return matched_too_late, reported_too_early
+
+
+def joined_with_table(inputs):
+    """Each record with the table's value at its time. Kafka Streams misses the rows that are out of order."""
+    rows = sorted(inputs["table"], key=lambda row: row.time)
+    results = []
+    for record in inputs["left"]:
+        earlier = [row.number for row in rows if row.key == record.key and row.time <= record.time]
+        value = earlier[-1] if earlier and earlier[-1] % 5 else "null"
+        results.append((record.key, f"{record.number}+{value}".encode()))
+    return sorted(results)
 
 
 def final_results(records, kind):
     """For a join all its results, and for windows the last value of each."""
     own = [(key.removeprefix(f"{kind} "), value) for key, value in records if key.startswith(f"{kind} k")]
-    if kind in JOINS:
+    if kind in TABLE_JOINS + JOINS:
         return sorted(own)
     return {key: value for key, value in dict(own).items() if value is not None}
 
@@ -152,11 +167,16 @@ def test_results_are_those_of_kafka_streams(kind, grace, kafka_streams, tmp_path
             with Program(*command) as program, Reader(broker, f"t-{name}", 1) as reader:
                 wait_while_running([program], lambda: any(key == "table-left last" for key, _ in reader.read()))
                 results[name] = reader.records
+    joined = joined_with_table(inputs)
+    assert final_results(results["swift"], "table-left") == joined
+    assert final_results(results["swift"], "table-inner") == [each for each in joined if b"null" not in each[1]]
     for each in WINDOWS + JOINS:
         expected = final_results(results["java"], each)
         actual = final_results(results["swift"], each)
         if each in ("stream-left", "stream-outer"):
-            suppressed = matched_too_late(inputs, settings["within"], grace) - set(expected)
+            matched_too_late, reported_too_early = results_that_may_differ(inputs, settings["within"], grace)
+            expected = [result for result in expected if result not in reported_too_early]
+            suppressed = matched_too_late - set(expected)
             print(
                 f"{each}: {len(expected)} results, and {len(suppressed.intersection(actual))} that Kafka Streams lacks"
             )

@@ -1,7 +1,7 @@
 extension RecordStream {
     /// Folds the values of each key into one for each session.
     ///
-    /// A record whose session would be closed already is dropped. The metric `kafka_streams_late_records_total` counts that.
+    /// A record whose session would be closed already is left out, and the application's ``LatePolicy`` applies to it.
     ///
     /// - Parameters:
     ///   - store: defines the sessions, and keeps the results of the open ones.
@@ -15,32 +15,34 @@ extension RecordStream {
         merge: @escaping (inout Result, Result) async throws -> Void
     ) -> WindowedTable<Key, Result> {
         let name = store.store.name
-        let index = addWindowedStore(named: name)
         let codec = StoreCodec(store.store, applicationID: plan.applicationID)
         let gap = plan.milliseconds(store.gap, of: "the gap of \(name)", minimum: .milliseconds(1))
         let retention = gap + plan.milliseconds(store.grace, of: "the grace of \(name)")
+        var meaning = codec.meaning(shape: "sessions with a gap of \(gap) ms and a grace of \(retention - gap) ms")
+        meaning.fits = { _, page in
+            try page.dueTime == nil || page.dueTime == StoredWindow.list(in: page).first.map { $0.end + retention }
+        }
+        let index = addWindowedStore(named: name, meaning: meaning)
+        let followsSender = followsSender
         let changes: RecordStream<Windowed<Key>, Result?> = chain(keepsKey: false) {
             key, value, timestamp, task, next in
             let state = task.store(index)
-            state.advanceStreamTime(to: timestamp)
-            let slot = try state.slot(for: StoreKey.plain(await codec.encode(key: key)))
-            let open = try StoredWindow.sessions(in: slot.current)
-            let isReached = { (session: StoredWindow) in
-                session.end >= timestamp - gap && session.start <= timestamp + gap
-            }
-            let reached = open.filter(isReached)
+            state.advanceStreamTime(to: task.streamTime(provenBy: timestamp, for: state, followsSender: followsSender))
+            let open = Timeline(
+                store: state, key: try await codec.encode(key: key), usesPlainKey: true, retention: retention)
+            let reached = try open.sessions(reachedBy: timestamp, gap: gap)
             let start = min(timestamp, reached.first?.start ?? timestamp)
             let end = max(timestamp, reached.last?.end ?? timestamp)
             guard end + retention >= state.watermark else {
-                task.lateRecordCount += 1
+                task.reportLate(for: name, eventTime: timestamp)
                 return
             }
             var result = try await codec.decode(value: reached.first?.value, or: initial)
             for later in reached.dropFirst() { try await merge(&result, codec.decode(value: later.value)) }
             try await update(&result, value)
             let merged = StoredWindow(start: start, end: end, value: try await codec.encode(value: result))
-            try state.write(
-                StoredWindow.entry(of: open.filter { !isReached($0) } + [merged], closingAfter: retention), to: slot)
+            for replaced in reached where replaced.start != start { try open.remove(start: replaced.start) }
+            try open.insert(merged)
             for replaced in reached where replaced.start != start || replaced.end != end {
                 let windowed = Windowed(key: key, startMs: replaced.start, endMs: replaced.end)
                 try await next.forward(windowed, nil, at: timestamp, in: task)
@@ -49,14 +51,13 @@ extension RecordStream {
         }
         let finalResults: RecordStream<Windowed<Key>, Result> = makeFinalResults(ofStore: name)
         let next = finalResults.node
-        plan.onDueEntry(in: index) { slot, task in
-            var open = try StoredWindow.sessions(in: slot.current)
-            guard !open.isEmpty else { throw StoreReader.malformed }
-            let closed = open.removeFirst()
-            try task.store(index).write(StoredWindow.entry(of: open, closingAfter: retention), to: slot)
+        plan.onDueEntry(in: index, hasResults: { next.hasOperators }) { page, task in
+            let keyBytes = try StoreKey.parse(page.key).key
+            let open = Timeline(store: task.store(index), key: keyBytes, usesPlainKey: true, retention: retention)
+            let closed = try open.removeFirst(of: page)
             task.setSavepoint()
             guard next.hasOperators else { return }
-            let key = try await codec.decode(key: StoreKey.parse(slot.key).key)
+            let key = try await codec.decode(key: keyBytes)
             let windowed = Windowed(key: key, startMs: closed.start, endMs: closed.end)
             try await next.forward(windowed, codec.decode(value: closed.value), at: closed.end, in: task)
         }
@@ -67,5 +68,18 @@ extension RecordStream {
     @discardableResult
     public func count(in store: SessionStore<Key, Int64>) -> WindowedTable<Key, Int64> {
         aggregate(in: store, initial: 0, update: { count, _ in count += 1 }, merge: { count, other in count += other })
+    }
+}
+
+extension Timeline {
+    /// The sessions that a record would join, the earliest first.
+    fileprivate func sessions(reachedBy time: Int64, gap: Int64) throws -> [StoredWindow] {
+        var reached: [StoredWindow] = []
+        while let session = try last(notAfter: reached.first.map { $0.start - 1 } ?? time + gap),
+            session.end >= time - gap
+        {
+            reached.insert(session, at: 0)
+        }
+        return reached
     }
 }

@@ -3,7 +3,8 @@ import MartletClient
 extension RecordStream {
     /// Combines each pair of records that have the same key and are close in time. A result has the later of their times.
     ///
-    /// The topics of both streams must have equally many partitions, and the same partitioner.
+    /// The topics of both streams must have equally many partitions, and the same partitioner. A record is late if some of
+    /// its matches may have expired. It still gets the others, and the application's ``LatePolicy`` applies to it.
     public func join<Other, Output>(
         _ other: RecordStream<Key, Other>, in store: JoinStore<Key, Value, Other>,
         _ combine: @escaping (Value, Other) async throws -> Output
@@ -40,13 +41,14 @@ extension RecordStream {
         combine: @escaping (Value, Other) async throws -> Output,
         leftAlone: ((Value) async throws -> Output)?, rightAlone: ((Other) async throws -> Output)?
     ) -> RecordStream<Key, Output> {
-        plan.connect(source, other.source)
         var output: RecordStream<Key, Output> = makeStream()
-        output.add(delayedResults: other.delayedResults)
+        output.add(recordsOf: other)
+        output.followsSender = false
         if leftAlone != nil || rightAlone != nil {
             output.add(delayedResults: [DelayedResults("the records without a match in \(store.name)")])
         }
         let window = JoinWindow(
+            name: store.name,
             within: plan.milliseconds(store.within, of: "the window of \(store.name)"),
             grace: plan.milliseconds(store.grace, of: "the grace of \(store.name)"))
         plan.require(window.retention > 0, "the window or the grace of \(store.name) must be at least 1 ms")
@@ -66,8 +68,9 @@ extension RecordStream {
     }
 }
 
-/// The times of a join, in milliseconds. They follow Kafka Streams 4.3, also for late records.
+/// The times of a join, in milliseconds. They follow Kafka Streams 4.3.
 private struct JoinWindow {
+    let name: String
     let within: Int64
     let grace: Int64
 
@@ -92,6 +95,7 @@ private struct JoinSide<Key: Sendable, Value: Sendable, Output> {
     private let window: JoinWindow
     private let codec: StoreCodec<Key, Value>
     private let output: Node<Key, Output>
+    private let followsSender: Bool
     private let records: Int
     private let unmatched: (store: Int, combine: (Value) async throws -> Output)?
 
@@ -102,19 +106,30 @@ private struct JoinSide<Key: Sendable, Value: Sendable, Output> {
         self.window = window
         self.output = output
         codec = StoreCodec(store, applicationID: stream.plan.applicationID)
-        // Watermarks advance in this order, so a waiting record is gone before the count of its period.
-        unmatched = alone.map { (store: stream.addStore(named: "\(store.name)-unmatched"), combine: $0) }
-        records = stream.addWindowedStore(named: store.name)
-        stream.plan.onDueEntry(in: records, removeExpired)
-        if let unmatched { stream.plan.onDueEntry(in: unmatched.store, forwardUnmatched) }
+        followsSender = stream.followsSender
+        let meaning = codec.meaning(
+            shape: "records that are joined within \(window.within) ms with a grace of \(window.grace) ms")
+        // Due entries are handled in this order, so a waiting record is gone before the count of its period.
+        unmatched = alone.map {
+            (store: stream.addStore(named: "\(store.name)-unmatched", meaning: meaning), combine: $0)
+        }
+        records = stream.addWindowedStore(named: store.name, meaning: meaning)
+        stream.plan.onDueEntry(in: records, hasResults: { false }, removeExpired)
+        if let unmatched { stream.plan.onDueEntry(in: unmatched.store, hasResults: { true }, forwardUnmatched) }
     }
 
     func process<Other>(
         _ key: Key, _ value: Value, at timestamp: Int64, in task: StreamTask, other: JoinSide<Key, Other, Output>,
         combine: (Value, Other) async throws -> Output
     ) async throws {
-        advanceUnmatched(to: timestamp, in: task)
-        other.advanceUnmatched(to: timestamp, in: task)
+        let streamTime = task.streamTime(provenBy: timestamp, for: task.store(records), followsSender: followsSender)
+        task.store(records).advanceStreamTime(to: streamTime)
+        advanceUnmatched(to: streamTime, in: task)
+        other.advanceUnmatched(to: streamTime, in: task)
+        let lastWaitingTime = timestamp + window.within + window.grace
+        if lastWaitingTime <= task.store(other.records).watermark {
+            task.reportLate(for: window.name, eventTime: timestamp)
+        }
         var stored: [UInt8] = []
         stored.append(integer: timestamp)
         stored += try await codec.encode(value: value)
@@ -128,11 +143,10 @@ private struct JoinSide<Key: Sendable, Value: Sendable, Output> {
         }
         guard matches.isEmpty, let unmatched else { return }
         let waiting = task.store(unmatched.store)
-        if timestamp + window.within < waiting.watermark {
+        if lastWaitingTime < waiting.watermark {
             try await output.forward(key, unmatched.combine(value), at: timestamp, in: task)
         } else {
-            let dueTime = timestamp + window.within + window.grace + 1
-            try waiting.write(Entry(value: stored, dueTime: dueTime), to: waiting.slot(for: storeKey))
+            try waiting.write(Entry(value: stored, dueTime: lastWaitingTime + 1), to: waiting.slot(for: storeKey))
         }
     }
 
@@ -143,7 +157,6 @@ private struct JoinSide<Key: Sendable, Value: Sendable, Output> {
     /// Stores a record, and returns its key in the store.
     private func add(_ stored: [UInt8], key: [UInt8], at timestamp: Int64, in task: StreamTask) throws -> [UInt8] {
         let state = task.store(records)
-        state.advanceStreamTime(to: timestamp)
         let start = window.periodStart(of: timestamp)
         let counter = try state.slot(for: StoreKey.window(start: start, key: key))
         let number = try counter.current?.integer() ?? 0

@@ -6,13 +6,12 @@ public struct Table<Key: Sendable, Value: Sendable> {
     public let changes: RecordStream<Key, Value?>
 
     fileprivate let storeName: String
-    fileprivate let storeIndex: Int
     fileprivate let codec: StoreCodec<Key, Value>
+    fileprivate let history: TableHistory
 
-    fileprivate func value(for key: Key, in task: StreamTask) async throws -> Value? {
-        let storeKey = StoreKey.plain(try await codec.encode(key: key))
-        guard let entry = try task.store(storeIndex).slot(for: storeKey).current else { return nil }
-        return try await codec.decode(value: entry.value)
+    fileprivate func value(for key: Key, at time: Int64, in task: StreamTask) async throws -> Value? {
+        guard let bytes = try history.value(for: await codec.encode(key: key), at: time, in: task) else { return nil }
+        return try await codec.decode(value: bytes)
     }
 }
 
@@ -28,7 +27,7 @@ extension RecordStream {
     /// Keeps the latest value of each key. Nil deletes the key.
     @discardableResult
     public func table<Wrapped>(in store: Store<Key, Wrapped>) -> Table<Key, Wrapped> where Value == Wrapped? {
-        makeTable(in: store) { value, _, _ in value }
+        makeTable(in: store, isAggregate: false) { value, _, _ in value }
     }
 
     /// Folds the values of each key into one.
@@ -41,7 +40,7 @@ extension RecordStream {
     public func aggregate<Result>(
         in store: Store<Key, Result>, initial: Result, update: @escaping (inout Result, Value) async throws -> Void
     ) -> Table<Key, Result> {
-        makeTable(in: store) { value, stored, codec in
+        makeTable(in: store, isAggregate: true) { value, stored, codec in
             var result = try await codec.decode(value: stored, or: initial)
             try await update(&result, value)
             return result
@@ -55,26 +54,36 @@ extension RecordStream {
     }
 
     private func makeTable<Result>(
-        in store: Store<Key, Result>,
+        in store: Store<Key, Result>, isAggregate: Bool,
         compute: @escaping (Value, _ stored: [UInt8]?, StoreCodec<Key, Result>) async throws -> Result?
     ) -> Table<Key, Result> {
-        let index = addStore(named: store.name)
         let codec = StoreCodec(store, applicationID: plan.applicationID)
+        let index = addStore(named: store.name, meaning: codec.meaning(shape: "values"))
+        let history = TableHistory(
+            ofStore: index, lengthMs: plan.milliseconds(store.history, of: "the history of \(store.name)"), plan: plan)
         let changes: RecordStream<Key, Result?> = chain { key, value, timestamp, task, next in
             let state = task.store(index)
-            let slot = try state.slot(for: StoreKey.plain(await codec.encode(key: key)))
-            let result = try await compute(value, slot.current?.value, codec)
-            if let result {
-                try state.write(Entry(value: await codec.encode(value: result)), to: slot)
-            } else {
-                try state.write(nil, to: slot)
+            let keyBytes = try await codec.encode(key: key)
+            let slot = try state.slot(for: StoreKey.plain(keyBytes))
+            let replaced = slot.current?.value
+            let result = try await compute(value, replaced, codec)
+            var bytes: [UInt8]?
+            if let result { bytes = try await codec.encode(value: result) }
+            try state.write(bytes.map { Entry(value: $0) }, to: slot)
+            if history.isKept(in: state) {
+                var time = max(timestamp, task.emissionTime)
+                if isAggregate { time = try history.timeOfAggregate(for: keyBytes, recordTime: time, in: task) }
+                try history.record(bytes, replacing: replaced, for: keyBytes, at: time, in: task)
             }
             try await next.forward(key, result, at: timestamp, in: task)
         }
-        return Table(changes: changes, storeName: store.name, storeIndex: index, codec: codec)
+        return Table(changes: changes, storeName: store.name, codec: codec, history: history)
     }
 
-    /// Joins each record with the table's present value of its key. A record without one is dropped.
+    /// Joins each record with the value that the table had for its key at the record's time. A record without one is dropped.
+    ///
+    /// A record that is older than the `history` of the table's ``Store`` is left out, and the application's ``LatePolicy``
+    /// applies to it.
     ///
     /// A change of the table has no result. The topics of both must have equally many partitions, and the same partitioner.
     public func join<Other, Output>(
@@ -91,9 +100,14 @@ extension RecordStream {
         _ table: Table<Key, Other>, _ combine: @escaping (Value, Other?) async throws -> Output
     ) -> RecordStream<Key, Output> {
         requirePartitioning(for: table.storeName)
-        plan.connect(source, table.changes.source)
+        plan.join(stream: source, table: table.changes.source)
+        let number = table.history.addJoin(source: source)
+        let followsSender = followsSender
         return chain { key, value, timestamp, task, next in
-            let output = try await combine(value, table.value(for: key, in: task))
+            guard try table.history.admit(timestamp, toJoin: number, followsSender: followsSender, in: task) else {
+                return task.reportLate(for: table.storeName, eventTime: timestamp)
+            }
+            let output = try await combine(value, table.value(for: key, at: timestamp, in: task))
             try await next.forward(key, output, at: timestamp, in: task)
         }
     }

@@ -36,12 +36,14 @@ extension RecordStream {
         onRecord: @escaping (Value, inout KeyContext<Key, State, Output>) async throws -> Void,
         onTimer: @escaping (inout KeyContext<Key, State, Output>) async throws -> Void = { _ in }
     ) -> RecordStream<Key, Output> {
-        let index = addStore(named: store.name)
         let codec = StoreCodec(store, applicationID: plan.applicationID)
+        let shape = "values with timers by \(clock == .eventTime ? "event time" : "the wall clock")"
+        let index = addStore(named: store.name, meaning: codec.meaning(shape: shape))
         let delayed = DelayedResults(
             "the results of the timers of \(store.name)", areCertain: false, areOrdered: clock == .eventTime)
         var output: RecordStream<Key, Output> = makeStream()
         output.add(delayedResults: [delayed])
+        output.followsSender = false
         let next = output.node
 
         func run(
@@ -65,13 +67,11 @@ extension RecordStream {
 
         node.addOperator { key, value, timestamp, task in
             let state = task.store(index)
-            state.advanceStreamTime(to: timestamp)
-            // If a timer waited for a backlog, the key's next record in it would move the timer before it has fired.
-            state.advanceWatermark(to: timestamp)
+            state.advanceStreamTime(to: task.streamTime(provenBy: timestamp, for: state, followsSender: false))
             let slot = try state.slot(for: StoreKey.plain(await codec.encode(key: key)))
             try await run(key: key, slot: slot, time: timestamp, task: task) { try await onRecord(value, &$0) }
         }
-        plan.onDueEntry(in: index, by: clock) { slot, task in
+        plan.onDueEntry(in: index, by: clock, hasResults: { true }) { slot, task in
             guard let entry = slot.current, let dueTime = entry.dueTime else { return }
             try task.store(index).write(Entry(value: entry.value), to: slot)
             task.setSavepoint()

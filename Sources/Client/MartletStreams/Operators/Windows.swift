@@ -30,7 +30,7 @@ extension TimeWindows {
 extension RecordStream {
     /// Folds the values of each key into one for each tumbling or hopping window.
     ///
-    /// A record is left out of the windows that are closed already. The metric `kafka_streams_late_records_total` counts that.
+    /// A record is left out of the windows that are closed already, and the application's ``LatePolicy`` applies to it.
     ///
     /// - Parameters:
     ///   - store: defines the windows, and keeps the results of the open ones.
@@ -41,19 +41,27 @@ extension RecordStream {
         in store: WindowStore<Key, Result>, initial: Result,
         update: @escaping (inout Result, Value) async throws -> Void
     ) -> WindowedTable<Key, Result> {
-        let index = addWindowedStore(named: store.store.name)
+        let name = store.store.name
         let codec = StoreCodec(store.store, applicationID: plan.applicationID)
         let windows = TimeWindows(of: store, plan: plan)
+        var meaning = codec.meaning(
+            shape: "windows of \(windows.size) ms every \(windows.advance) ms with a grace of \(windows.grace) ms")
+        meaning.fits = { key, entry in
+            let start = try StoreKey.parse(key).start
+            return start % windows.advance == 0 && entry.dueTime == windows.closingTime(start: start)
+        }
+        let index = addWindowedStore(named: name, meaning: meaning)
+        let followsSender = followsSender && !PlantedStreamBug.windowIgnoresSenderTime.isOn
         plan.timeWindows[index] = windows
         let changes: RecordStream<Windowed<Key>, Result?> = chain(keepsKey: false) {
             key, value, timestamp, task, next in
             let state = task.store(index)
-            state.advanceStreamTime(to: timestamp)
+            state.advanceStreamTime(to: task.streamTime(provenBy: timestamp, for: state, followsSender: followsSender))
             let keyBytes = try await codec.encode(key: key)
             for start in windows.starts(overlapping: timestamp...timestamp) {
                 let closingTime = windows.closingTime(start: start)
                 guard closingTime > state.watermark else {
-                    task.lateRecordCount += 1
+                    task.reportLate(for: name, eventTime: timestamp)
                     continue
                 }
                 let slot = try state.slot(for: StoreKey.window(start: start, key: keyBytes))
@@ -64,9 +72,9 @@ extension RecordStream {
                 try await next.forward(windowed, result, at: timestamp, in: task)
             }
         }
-        let finalResults: RecordStream<Windowed<Key>, Result> = makeFinalResults(ofStore: store.store.name)
+        let finalResults: RecordStream<Windowed<Key>, Result> = makeFinalResults(ofStore: name)
         let next = finalResults.node
-        plan.onDueEntry(in: index) { slot, task in
+        plan.onDueEntry(in: index, hasResults: { next.hasOperators }) { slot, task in
             guard let entry = slot.current else { return }
             try task.store(index).write(nil, to: slot)
             task.setSavepoint()

@@ -56,8 +56,10 @@ final class PartitionStore {
     let changelog: Changelog
     let partition: TopicPartition
     let id: Int64
-    /// Whether only `advanceWatermark` moves the watermark. Otherwise it follows the stream time at once.
-    var holdsWatermark = false
+    /// The earliest of the operator's last records, while all of those are from the future. It is not stored.
+    var firstFutureTime: Int64?
+    /// For the store of a sender's time, which has no keys of its own: that of the last record that was sent.
+    var sentKey: [UInt8]?
     private(set) var committedTimes = StoreTimes()
     /// What the committed entries reflect.
     private(set) var checkpoint: Checkpoint
@@ -74,12 +76,15 @@ final class PartitionStore {
     private var timesAtSavepoint = StoreTimes()
     /// Has the due keys that were written since the cache was empty, and those of the database up to `lastLoadedDueKey`.
     /// An item is not removed when its entry changes, so each is checked when it comes first.
-    private var dueQueue = DueQueue()
+    private var dueQueue: DueQueue
     /// Nil when the database has no more.
     private var lastLoadedDueKey: DueQueue.Item? = beforeAllDueKeys
 
     /// Opens what the database has of the partition. That may be out of date, or even useless: see `reasonToReset`.
-    init(changelog: Changelog, partition: Int, database: StateDatabase) throws {
+    ///
+    /// - Parameter sortsDueKeys: as `DueQueue.sortsKeys`.
+    init(changelog: Changelog, partition: Int, database: StateDatabase, sortsDueKeys: Bool = true) throws {
+        dueQueue = DueQueue(sortsKeys: sortsDueKeys)
         self.changelog = changelog
         self.partition = TopicPartition(changelog.topic, partition)
         self.database = database
@@ -87,7 +92,13 @@ final class PartitionStore {
     }
 
     /// In bytes, roughly.
-    var cacheSize: Int { slotBytes + 48 * dueQueue.count }
+    var cacheSize: Int { slotBytes + 56 * dueQueue.count }
+    var hasUncommittedChanges: Bool { !uncommitted.isEmpty || times != committedTimes }
+
+    /// A key with an application's key in it, which was written since the last commit and has an entry.
+    var recentKey: [UInt8]? {
+        sentKey.map(StoreKey.plain) ?? uncommitted.last { $0.current != nil && StoreKey.hasApplicationKey($0.key) }?.key
+    }
 
     // MARK: For operators
 
@@ -120,10 +131,14 @@ final class PartitionStore {
     /// The event time by which windows close and entries are due. It is never after the stream time.
     var watermark: Int64 { times.watermark }
 
+    /// Advances the watermark too.
     func advanceStreamTime(to time: Int64) {
-        times.streamTime = max(streamTime, time)
-        if !holdsWatermark { times.watermark = streamTime }
+        raiseStreamTime(to: time)
+        times.watermark = max(watermark, time)
     }
+
+    /// Leaves the watermark as it is.
+    func raiseStreamTime(to time: Int64) { times.streamTime = max(streamTime, time) }
 
     func advanceWatermark(to time: Int64) { times.watermark = max(watermark, min(time, streamTime)) }
 
@@ -137,8 +152,18 @@ final class PartitionStore {
         }
     }
 
+    /// Only for a store that sorts its due keys.
+    func earliestDueTime() throws -> Int64? {
+        while true {
+            try loadDueKeys()
+            guard let item = dueQueue.first else { return nil }
+            if try slot(for: item.key).current?.dueTime == item.time { return item.time }
+            _ = dueQueue.popFirst(dueBy: item.time)
+        }
+    }
+
     private func loadDueKeys() throws {
-        guard let last = lastLoadedDueKey, !dueQueue.hasItem(dueBy: last.time) else { return }
+        guard let last = lastLoadedDueKey, !dueQueue.hasItem(notAfter: last) else { return }
         let page = try database.dueKeys(in: id, after: last, limit: Self.dueKeysInPage)
         for item in page { dueQueue.insert(item) }
         lastLoadedDueKey = page.count == Self.dueKeysInPage ? page.last : nil
@@ -246,10 +271,15 @@ final class PartitionStore {
         if emptyingCache { emptyCache() }
     }
 
+    /// A page of the entries of the last save, in the order of their keys.
+    func savedEntries(after last: [UInt8], limit: Int) throws -> [(key: [UInt8], entry: Entry)] {
+        try database.entries(in: id, after: last, limit: limit)
+    }
+
     private func emptyCache() {
         slots = [:]
         slotBytes = 0
-        dueQueue = DueQueue()
+        dueQueue = DueQueue(sortsKeys: dueQueue.sortsKeys)
         lastLoadedDueKey = Self.beforeAllDueKeys
     }
 
@@ -294,6 +324,7 @@ final class PartitionStore {
                 "restoring \(partition) has taken too long: if that happens again, raise its delete.retention.ms")
         }
         times = try committedEntry(for: StoreKey.streamTime).map(StoreTimes.init(entry:)) ?? StoreTimes()
+        if PlantedStreamBug.windowReopensAfterRestart.isOn { times.watermark = -1 }
         didCommit(lastRecord: nil, startedAt: time)
     }
 }

@@ -120,6 +120,16 @@ final class StateDatabase {
         return found
     }
 
+    /// The entries in the order of their keys, beginning after `last`.
+    func entries(in store: Int64, after last: [UInt8], limit: Int) throws -> [(key: [UInt8], entry: Entry)] {
+        var entries: [(key: [UInt8], entry: Entry)] = []
+        try connection.run(
+            "SELECT key, value, due FROM entries WHERE store = ? AND key > ? ORDER BY key LIMIT ?", .integer(store),
+            .blob(last), .integer(Int64(limit))
+        ) { entries.append((key: $0.blob(0), entry: Entry(value: $0.blob(1), dueTime: $0.integer(2)))) }
+        return entries
+    }
+
     /// The entries that have a due time, in the order of that and their keys, beginning after `last`.
     func dueKeys(in store: Int64, after last: DueQueue.Item, limit: Int) throws -> [DueQueue.Item] {
         var items: [DueQueue.Item] = []

@@ -9,9 +9,21 @@ enum StoreKey {
         case window = 2
         /// The start of a window and a record's number in it, in 8 bytes each, and an application's key.
         case windowRecord = 3
+        /// The bound and the level of a page of a `Timeline`, in 8 bytes each, and an application's key.
+        case page = 4
+        /// The `StoreSignature`. Nothing follows.
+        case signature = 5
+        /// The number of a table's join, in 8 bytes.
+        case joinProgress = 6
+        /// The sender's partition and the offset of a record in a `ReorderBuffer`, in 8 bytes each.
+        case waitingRecord = 7
+        /// The last record that a `ReorderBuffer` has read. Nothing follows.
+        case lastRead = 8
     }
 
     static let streamTime = [Kind.streamTime.rawValue]
+    static let signature = [Kind.signature.rawValue]
+    static let lastRead = [Kind.lastRead.rawValue]
 
     static func plain(_ key: [UInt8]) -> [UInt8] { make(.plain, key: key) }
 
@@ -21,12 +33,26 @@ enum StoreKey {
         make(.windowRecord, first: start, second: number, key: key)
     }
 
+    static func page(bound: Int64, level: Int64, key: [UInt8]) -> [UInt8] {
+        make(.page, first: bound, second: level, key: key)
+    }
+
+    static func joinProgress(number: Int) -> [UInt8] { make(.joinProgress, first: Int64(number), key: []) }
+
+    static func waitingRecord(sender: Int64, offset: Int64) -> [UInt8] {
+        make(.waitingRecord, first: sender, second: offset, key: [])
+    }
+
+    static func hasApplicationKey(_ bytes: [UInt8]) -> Bool {
+        [.plain, .window, .windowRecord, .page].contains(bytes.first.flatMap(Kind.init))
+    }
+
     /// Splits a key into its window's start, which is 0 if it has none, and the application's key.
     static func parse(_ bytes: [UInt8]) throws(StreamsError) -> (start: Int64, key: [UInt8]) {
         var reader = StoreReader(bytes)
         let kind = Kind(rawValue: try reader.bytes(count: 1)[0])
         let start = kind == .plain ? 0 : try reader.integer()
-        if kind == .windowRecord { _ = try reader.integer() }
+        if kind == .windowRecord || kind == .page { _ = try reader.integer() }
         return (start: start, key: reader.rest)
     }
 
@@ -97,6 +123,12 @@ extension StoreTimes {
 extension [UInt8] {
     /// Appends 8 bytes, the most significant first.
     mutating func append(integer: Int64) { Swift.withUnsafeBytes(of: integer.bigEndian) { append(contentsOf: $0) } }
+
+    /// Appends one more than the length, and the bytes. Nil is the number 0.
+    mutating func append(field: [UInt8]?) {
+        append(integer: field.map { Int64($0.count) + 1 } ?? 0)
+        append(contentsOf: field ?? [])
+    }
 }
 
 /// Reads what the operators have stored.
@@ -117,6 +149,11 @@ struct StoreReader {
         guard (0..<1 << 60).contains(number) else { throw Self.malformed }
         remaining.removeFirst(8)
         return number
+    }
+
+    mutating func field() throws(StreamsError) -> [UInt8]? {
+        let length = Int(try integer()) - 1
+        return length < 0 ? nil : try bytes(count: length)
     }
 
     mutating func bytes(count: Int) throws(StreamsError) -> [UInt8] {

@@ -1,91 +1,104 @@
 import FoundationEssentials
 import MartletClient
-import MartletClocks
-import MartletCollections
 
 /// One partition of a subtopology: its inputs, its stores, and what it has computed since the last commit.
 ///
 /// It talks to no broker and reads no clock, so the `Worker` and the `TestDriver` run the same code.
 final class StreamTask {
-    /// The fetched records of one partition.
-    struct Input {
-        let partition: TopicPartition
-        fileprivate let source: Int
-        /// Whether the partition has no more records than these, as far as is known.
-        var isCaughtUp = false
-        /// Their memory, in bytes.
-        private(set) var size = 0
-        /// Of the last record that was appended.
-        private(set) var lastOffset: Int64?
-        private var records = Deque<(record: ConsumerRecord, size: Int)>()
-
-        fileprivate init(partition: TopicPartition, source: Int) {
-            self.partition = partition
-            self.source = source
-        }
-
-        var first: ConsumerRecord? { records.first?.record }
-
-        mutating func append(_ record: ConsumerRecord, size: Int) {
-            records.append((record: record, size: size))
-            self.size += size
-            lastOffset = record.offset
-        }
-
-        fileprivate mutating func removeFirst() { size -= records.popFirst()?.size ?? 0 }
-    }
-
     struct Settings {
         let errorPolicy: ErrorPolicy
+        let latePolicy: LatePolicy
         /// That of the producer which writes the outputs.
         let producer: KafkaProducer.Configuration
         /// How far an output's time may be ahead of the wall clock. Nil is no limit.
         let maximumTimeAhead: Duration?
+        /// Of the subtopology.
+        let partitionCount: Int
     }
 
+    /// These count from the last commit on.
+    struct Counts {
+        var records = 0
+        var deadLetters = 0
+        var lateRecords = 0
+        var futureRecords = 0
+    }
+
+    private static let housekeepingIntervalMs: Int64 = 3_600_000
+
     let partition: Int
-    var inputs: [Input]
+    let inputs: [TaskInput]
+    /// Each comes after those that it waits for.
+    let lanes: [Lane]
     let stores: [PartitionStore]
     /// What the next transaction has to write.
     private(set) var outputs: RecordList
+    private(set) var counts = Counts()
+    private(set) var time = TaskTime(wallTime: 0)
     /// Of the input record that is being processed.
     private(set) var headers: [Header] = []
-    /// These count from the last commit on.
-    private(set) var recordCount = 0
-    private(set) var deadLetterCount = 0
-    var lateRecordCount = 0
+    /// The `SenderStamp`'s of that record, or 0.
+    private(set) var senderTime: Int64 = 0
+    /// If the present record is a delayed result, the stream time that has caused it. Otherwise 0.
+    ///
+    /// The result of a window has the window's time, but a live application gets it only when the window closes. On a backlog it
+    /// must not take effect earlier.
+    private(set) var emissionTime: Int64 = 0
 
     private let plan: TopologyPlan
+    private let subtopology: TopologyPlan.Subtopology
     private let settings: Settings
     /// By their index in the plan. It is nil for those of other subtopologies.
-    private var storesByIndex: [PartitionStore?]
+    private let storesByIndex: [PartitionStore?]
     private let storesWithDueEntries: [Int]
-    private var wallTime = WallTime(timestamp: 0)
+    private let signatures: [SignatureKeeper]
     private var outputCountAtSavepoint = 0
-    private var nextWatermarks: ArraySlice<(store: PartitionStore, time: Int64)> = []
+    /// The stores for which the present step is late.
+    private var lateness: [(store: String, eventTime: Int64)] = []
+    private var isStepInFuture = false
+    private var nextHousekeeping: Int64?
 
-    /// - Parameter stores: in the order of the subtopology's.
+    /// - Parameter openStore: opens this partition of the store with an index of the plan.
     init(
-        of subtopology: TopologyPlan.Subtopology, partition: Int, plan: TopologyPlan, stores: [PartitionStore],
-        settings: Settings
-    ) {
+        of subtopology: TopologyPlan.Subtopology, partition: Int, plan: TopologyPlan, settings: Settings,
+        openStore: (_ index: Int, _ sortsDueKeys: Bool) throws -> PartitionStore
+    ) rethrows {
         self.partition = partition
         self.plan = plan
-        self.stores = stores
+        self.subtopology = subtopology
         self.settings = settings
         outputs = RecordList(for: settings.producer)
-        inputs = subtopology.sources.map {
-            Input(partition: TopicPartition(plan.sources[$0].topic, partition), source: $0)
-        }
+        var opened = [PartitionStore?](repeating: nil, count: plan.stores.count)
+        for index in subtopology.stores { opened[index] = try openStore(index, plan.stores[index].hasDueResults()) }
+        storesByIndex = opened
+        stores = opened.compactMap { $0 }
         storesWithDueEntries = subtopology.stores.filter { plan.stores[$0].onDue != nil }
-        storesByIndex = Array(repeating: nil, count: plan.stores.count)
-        for (index, store) in zip(subtopology.stores, stores) { storesByIndex[index] = store }
+        signatures = zip(subtopology.stores, stores).compactMap { index, store in
+            plan.stores[index].meaning.map {
+                SignatureKeeper(
+                    name: plan.stores[index].name, meaning: $0, partitionCount: settings.partitionCount, store: store)
+            }
+        }
+        let inputs = subtopology.sources.map { index in
+            let input = TopicPartition(plan.sources[index].topic, partition)
+            let store = plan.sources[index].repartitioning?.stores.flatMap { opened[$0.buffer] }
+            return TaskInput(partition: input, source: index, buffer: store.map { ReorderBuffer(of: input, store: $0) })
+        }
+        self.inputs = inputs
+        lanes = subtopology.lanes.map { Lane(plan: $0, inputs: inputs) }
     }
 
     /// The memory that a commit would free, in bytes and roughly.
     var uncommittedBytes: Int { stores.reduce(outputs.size) { $0 + $1.uncommittedBytes } }
 
     func findStore(_ index: Int) -> PartitionStore? { storesByIndex[index] }
+
+    /// Call it after the stores are restored.
+    ///
+    /// - Throws: `incompatibleTopic` if one was written with another meaning.
+    func verifyStores() async throws {
+        for signature in signatures { try await signature.verify() }
+    }
 
     // MARK: For operators
 
@@ -97,13 +110,46 @@ final class StreamTask {
     }
 
     func time(by clock: TimerClock, of store: PartitionStore) -> Int64 {
-        clock == .wallClock ? wallTime.timestamp : store.watermark
+        clock == .wallClock ? time.wallTime : store.watermark
     }
+
+    /// Returns the stream time that a record proves to an operator. One that leaps into the future proves none.
+    ///
+    /// If the application's clock is slow, all records do that. So in an unbroken run of them, the first one counts
+    /// as soon as the clock has reached it.
+    ///
+    /// - Parameters:
+    ///   - followsSender: as that of the operator's stream.
+    ///   - current: the operator's stream time, if that is not the store's.
+    @inline(__always)
+    func streamTime(provenBy eventTime: Int64, for store: PartitionStore, followsSender: Bool, current: Int64? = nil)
+        -> Int64
+    {
+        let least = followsSender ? senderTime : 0
+        guard time.leapsIntoFuture(eventTime, from: max(current ?? store.streamTime, senderTime)) else {
+            store.firstFutureTime = nil
+            return max(eventTime, least)
+        }
+        isStepInFuture = true
+        let first = min(store.firstFutureTime ?? eventTime, eventTime)
+        let isReached = !time.isInFuture(first)
+        store.firstFutureTime = isReached ? eventTime : first
+        return isReached ? max(first, least) : least
+    }
+
+    /// Notes that the present record is too late for a store. The late policy is applied at the end of the step.
+    func reportLate(for store: String, eventTime: Int64) {
+        guard !lateness.contains(where: { $0.store == store }) else { return }
+        lateness.append((store: store, eventTime: eventTime))
+    }
+
+    /// Whether the lane of a source knows of no record that waits.
+    func isDrained(source: Int) -> Bool { lanes.allSatisfy { !$0.plan.sources.contains(source) || $0.isDrained } }
 
     /// A record that a broker would refuse fails here, where the error policy applies. In the transaction it would stop everything.
     func send(_ record: ProducerRecord) throws(KafkaError) {
-        if let limit = settings.maximumTimeAhead, let time = record.timestampMs, time > wallTime.timestamp,
-            .milliseconds(time - wallTime.timestamp) > limit
+        if let limit = settings.maximumTimeAhead, let timestamp = record.timestampMs, timestamp > time.wallTime,
+            .milliseconds(timestamp - time.wallTime) > limit
         {
             throw KafkaError(.invalidArgument, "the time of a record for \(record.topic) is too far in the future")
         }
@@ -119,49 +165,50 @@ final class StreamTask {
 
     // MARK: Processing
 
-    /// Has `process` advance the watermarks, each only after the due entries of the stores before it are handled.
-    /// Otherwise a window behind a left join would close before it has got the records without a match.
-    ///
-    /// - Parameter times: in the order of `stores`.
-    func advanceWatermarks(to times: [Int64]) {
-        nextWatermarks = ArraySlice(zip(stores, times).map { (store: $0, time: $1) })
-    }
-
-    /// Handles the due entries and the input records, the earliest first.
-    ///
-    /// It takes a record only while each input has one or is caught up. Otherwise a stream could be joined with a table
-    /// that is still being fetched.
+    /// Handles the due entries, and the input records that the lanes allow.
     ///
     /// - Returns: false if it has stopped for a commit, because `uncommittedBytes` has reached `limit` or `isTimeOver`. It
     ///   makes at least one step before that.
-    func process(wallTime: WallTime, limit: Int, isTimeOver: () -> Bool) async throws -> Bool {
-        self.wallTime = wallTime
+    func process(at time: TaskTime, limit: Int, isTimeOver: () -> Bool) async throws -> Bool {
+        self.time = time
+        try keepHouseIfDue()
+        var isDone = false
         repeat {
             if let (slot, index) = try takeDueSlot() {
                 try await processDue(slot, inStore: index)
-            } else if let next = nextWatermarks.first {
-                next.store.advanceWatermark(to: next.time)
-                nextWatermarks.removeFirst()
-            } else if let input = nextInput, let record = inputs[input].first {
-                try await process(record, from: inputs[input].source)
-                inputs[input].removeFirst()
-            } else {
-                return true
+                continue
             }
-        } while uncommittedBytes < limit && !isTimeOver()
-        return false
+            switch try nextStep() {
+            case .process(let input):
+                guard let record = input.first else { break }
+                try await process(record, stamp: nil, from: input.source)
+                input.removeFirst()
+            case .buffer(let input):
+                try moveIntoBuffer(from: input)
+            case .release(let input):
+                guard let (record, stamp) = try input.buffer?.takeFirst() else { break }
+                try await process(record, stamp: stamp, from: input.source)
+            case nil:
+                isDone = true
+            }
+        } while !isDone && uncommittedBytes < limit && !isTimeOver()
+        for signature in signatures { try await signature.update() }
+        return isDone
     }
 
-    private var nextInput: Int? {
-        var earliest: (index: Int, timestamp: Int64)?
-        for index in inputs.indices {
-            guard let timestamp = inputs[index].first?.timestampMs else {
-                if inputs[index].isCaughtUp { continue }
-                return nil
-            }
-            if earliest.map({ timestamp < $0.timestamp }) ?? true { earliest = (index: index, timestamp: timestamp) }
+    private func nextStep() throws -> Lane.Step? {
+        for lane in lanes {
+            if let step = try lane.nextStep(at: time) { return step }
         }
-        return earliest?.index
+        return nil
+    }
+
+    private func keepHouseIfDue() throws {
+        let due = nextHousekeeping ?? time.wallTime + Self.housekeepingIntervalMs
+        nextHousekeeping = due
+        guard time.wallTime >= due else { return }
+        nextHousekeeping = time.wallTime + Self.housekeepingIntervalMs
+        for index in subtopology.stores { try plan.stores[index].keepHouse?(self) }
     }
 
     private func takeDueSlot() throws -> (slot: PartitionStore.Slot, store: Int)? {
@@ -174,68 +221,111 @@ final class StreamTask {
         return nil
     }
 
-    private func process(_ record: ConsumerRecord, from source: Int) async throws {
+    private func beginStep(headers: [Header], senderTime: Int64, emissionTime: Int64) {
         setSavepoint()
-        headers = record.headers
-        recordCount += 1
-        do {
-            guard TopologyPlan.validTimestamps.contains(record.timestampMs) else {
-                throw KafkaError(.serialization, "it has no timestamp in the years 1970 to 9999")
+        self.headers = headers
+        self.senderTime = senderTime
+        self.emissionTime = emissionTime
+        isStepInFuture = false
+        if !lateness.isEmpty { lateness = [] }
+    }
+
+    private func moveIntoBuffer(from input: TaskInput) throws {
+        guard let record = input.first, let buffer = input.buffer else { return }
+        if try buffer.noteReading(of: record) {
+            beginStep(headers: record.headers, senderTime: 0, emissionTime: 0)
+            do {
+                try Self.requireTimestamp(of: record)
+                try buffer.add(record, isInFuture: time.isInFuture(record.timestampMs))
+            } catch  where Self.isCausedByRecord(error) {
+                try handle(error, of: StepSubject(record))
             }
+        }
+        input.removeFirst()
+    }
+
+    private func process(_ record: ConsumerRecord, stamp: SenderStamp?, from source: Int) async throws {
+        beginStep(headers: record.headers, senderTime: stamp?.senderTime ?? 0, emissionTime: stamp?.emissionTime ?? 0)
+        counts.records += 1
+        do {
+            try Self.requireTimestamp(of: record)
             try await plan.sources[source].process(record, self)
         } catch  where Self.isCausedByRecord(error) {
-            let origin = [
-                Header("__streams.errors.topic", record.topic), Header("__streams.errors.offset", "\(record.offset)"),
-            ]
-            try handle(
-                StreamsError(processing: "\(record)", record: record, cause: error), key: record.key,
-                value: record.value,
-                origin: origin)
+            return try handle(error, of: StepSubject(record))
         }
+        if isStepInFuture { counts.futureRecords += 1 }
+        if !lateness.isEmpty { try applyLatePolicy(to: StepSubject(record)) }
     }
 
     private func processDue(_ slot: PartitionStore.Slot, inStore index: Int) async throws {
-        setSavepoint()
-        headers = []
+        let store = store(index)
+        let emissionTime = plan.stores[index].clock == .eventTime ? max(store.watermark, 0) : 0
+        beginStep(headers: [], senderTime: 0, emissionTime: emissionTime)
         let entry = slot.current
         do {
             try await plan.stores[index].onDue?(slot, self)
         } catch  where Self.isCausedByRecord(error) {
-            let changelog = store(index).partition
-            try handle(
-                StreamsError(processing: "a due entry of \(changelog)", record: nil, cause: error), key: slot.key,
-                value: entry?.changelogValue, origin: [Header("__streams.errors.topic", changelog.topic)])
+            return try handle(error, of: StepSubject(dueKey: slot.key, entry: entry, of: store.partition))
+        }
+        if !lateness.isEmpty {
+            try applyLatePolicy(to: StepSubject(dueKey: slot.key, entry: entry, of: store.partition))
         }
     }
 
+    private static func requireTimestamp(of record: ConsumerRecord) throws(KafkaError) {
+        guard TopologyPlan.validTimestamps.contains(record.timestampMs) else {
+            throw KafkaError(.serialization, "it has no timestamp in the years 1970 to 9999")
+        }
+    }
+
+    // MARK: Records that fail, or are late
+
     /// A cancellation, a full disk, or a schema registry that is away would make a dead letter of every record.
-    private static func isCausedByRecord(_ error: any Error) -> Bool {
+    static func isCausedByRecord(_ error: any Error) -> Bool {
         if Task.isCancelled || error is CancellationError || error is StreamsError { return false }
         guard let error = error as? KafkaError else { return true }
         return [.serialization, .recordTooLarge, .invalidArgument].contains(error.code)
     }
 
     /// Applies the error policy to the step that has failed.
-    ///
-    /// - Parameter origin: the headers that say where `key` and `value` come from.
-    private func handle(_ error: StreamsError, key: [UInt8]?, value: [UInt8]?, origin: [Header]) throws {
-        guard case .deadLetter(let topic) = settings.errorPolicy, let cause = error.cause else { throw error }
+    private func handle(_ error: any Error, of subject: StepSubject) throws {
+        guard case .deadLetter(let topic) = settings.errorPolicy else {
+            throw StreamsError(processing: subject.description, record: subject.record, cause: error)
+        }
         for store in stores { store.rollBackToSavepoint() }
         outputs.truncate(to: outputCountAtSavepoint)
-        let explanation =
-            origin + [
-                Header("__streams.errors.partition", "\(partition)"),
-                Header("__streams.errors.exception", "\(type(of: cause))"),
-                Header("__streams.errors.message", String(decoding: "\(cause)".utf8.prefix(500), as: UTF8.self)),
-            ]
+        let reason = [
+            Header("__streams.errors.exception", "\(type(of: error))"),
+            Header("__streams.errors.message", String(decoding: "\(error)".utf8.prefix(500), as: UTF8.self)),
+        ]
+        try sendLetter(about: subject, to: topic, reason: reason)
+        counts.deadLetters += 1
+    }
+
+    private func applyLatePolicy(to subject: StepSubject) throws {
+        for (store, eventTime) in lateness {
+            guard settings.latePolicy == .writeToTopic else {
+                let cause = KafkaError(.invalidArgument, "its time \(eventTime) is too late for store \(store)")
+                throw StreamsError(processing: subject.description, record: subject.record, cause: cause)
+            }
+            let reason = [Header("__streams.late.store", store), Header("__streams.late.time", "\(eventTime)")]
+            try sendLetter(about: subject, to: plan.lateTopic, reason: reason)
+            counts.lateRecords += 1
+        }
+    }
+
+    /// A letter has the present time, so the topic's retention counts from now.
+    private func sendLetter(about subject: StepSubject, to topic: String, reason: [Header]) throws {
+        let explanation = subject.origin + reason
         let originalHeaders = headers.filter { header in !explanation.contains { $0.key == header.key } }
         do {
-            try send(ProducerRecord(topic: topic, key: key, value: value, headers: originalHeaders + explanation))
+            try send(
+                ProducerRecord(
+                    topic: topic, key: subject.key, value: subject.value, headers: originalHeaders + explanation))
         } catch {
             // The record is too large with the explanation, which still says where the original is.
             try send(ProducerRecord(topic: topic, value: [], headers: explanation))
         }
-        deadLetterCount += 1
     }
 
     // MARK: Transactions
@@ -243,16 +333,14 @@ final class StreamTask {
     /// Forgets the outputs, after they were committed or given up.
     func clearOutputs() {
         outputs.removeAll()
-        recordCount = 0
-        deadLetterCount = 0
-        lateRecordCount = 0
+        counts = Counts()
     }
 
     /// Forgets all that is not committed, including the fetched records.
     func rollBack() {
         clearOutputs()
         for store in stores { store.rollBack() }
-        nextWatermarks = []
-        inputs = inputs.map { Input(partition: $0.partition, source: $0.source) }
+        for input in inputs { input.rollBack() }
+        for lane in lanes { lane.rollBack() }
     }
 }

@@ -13,15 +13,24 @@ typealias RecordHandler<Key, Value> = (_ key: Key, _ value: Value, _ timestamp: 
 final class TopologyPlan {
     struct Source {
         let topic: String
-        /// For a repartition topic, the source from which its records come.
-        let upstream: Int?
+        /// Nil for an input of the application.
+        let repartitioning: Repartitioning?
         let process: (ConsumerRecord, StreamTask) async throws -> Void
+
+        /// For a repartition topic, a source from which its records come.
+        var upstream: Int? { repartitioning?.upstream }
     }
 
     struct StoreDefinition {
         let name: String
         let source: Int
+        /// Nil for a store without the application's keys.
+        var meaning: StoreMeaning?
         var clock = TimerClock.eventTime
+        /// Whether the order of the due entries can show in a result. It is known once the topology is built.
+        var hasDueResults: () -> Bool = { false }
+        /// Is called once an hour, between two steps.
+        var keepHouse: ((StreamTask) throws -> Void)?
         /// Handles an entry whose due time has come.
         var onDue: ((PartitionStore.Slot, StreamTask) async throws -> Void)?
     }
@@ -30,6 +39,7 @@ final class TopologyPlan {
     struct Subtopology {
         var sources: [Int] = []
         var stores: [Int] = []
+        var lanes: [LanePlan] = []
     }
 
     /// Times after the year 9999 are refused, so that no sum of a time and a duration overflows.
@@ -41,6 +51,10 @@ final class TopologyPlan {
     private(set) var stores: [StoreDefinition] = []
     /// For queries, by the index of the store.
     var timeWindows: [Int: TimeWindows] = [:]
+    var canHaveLateRecords = false
+    private(set) var graph = SourceGraph()
+    /// Sources of the streams that are joined with a table.
+    private(set) var joiningSources: [Int] = []
     /// For each source, the lowest source of its subtopology.
     private var subtopologyOfSource: [Int] = []
     private var firstProblem: String?
@@ -49,9 +63,12 @@ final class TopologyPlan {
         self.applicationID = applicationID
         check(name: applicationID)
         build(self)
+        orderRepartitionings()
         require(!sources.isEmpty, "the topology reads no topic")
         if let firstProblem { throw StreamsError(.invalidTopology, firstProblem) }
     }
+
+    var lateTopic: String { "\(applicationID)-late" }
 
     static func changelogName(of store: String, applicationID: String) -> String {
         "\(applicationID)-\(store)-changelog"
@@ -69,17 +86,8 @@ final class TopologyPlan {
         for (index, store) in stores.enumerated() {
             byFirstSource[subtopologyOfSource[store.source]]?.stores.append(index)
         }
+        for (first, subtopology) in byFirstSource { byFirstSource[first]?.lanes = lanes(of: subtopology.sources) }
         return byFirstSource.sorted { $0.key < $1.key }.map(\.value)
-    }
-
-    /// The sources whose records can reach a subtopology, including its own. Each comes after those that feed it.
-    func sources(reaching subtopology: Subtopology) -> [Source] {
-        var reaching = Set(subtopology.sources)
-        for index in sources.indices.reversed() where reaching.contains(index) {
-            guard let upstream = sources[index].upstream else { continue }
-            reaching.formUnion((0..<index).filter { subtopologyOfSource[$0] == subtopologyOfSource[upstream] })
-        }
-        return reaching.sorted().map { sources[$0] }
     }
 
     // MARK: Building
@@ -90,28 +98,48 @@ final class TopologyPlan {
             !sources.contains { $0.topic == source.topic },
             "topic \(source.topic) is read twice: use the same stream in both places")
         subtopologyOfSource.append(sources.count)
+        graph.addSource()
+        if let upstream = source.upstream { graph.connect(upstream, to: sources.count) }
         sources.append(source)
         return sources.count - 1
     }
 
     /// Returns the store's index.
-    func addStore(named name: String, source: Int) -> Int {
-        check(name: name)
-        require(!stores.contains { $0.name == name }, "two operators use the store \(name)")
-        stores.append(StoreDefinition(name: name, source: source))
+    func add(_ store: StoreDefinition) -> Int {
+        require(!stores.contains { $0.name == store.name }, "two operators use the store \(store.name)")
+        stores.append(store)
         return stores.count - 1
     }
 
     func onDueEntry(
-        in store: Int, by clock: TimerClock = .eventTime,
+        in store: Int, by clock: TimerClock = .eventTime, hasResults: @escaping () -> Bool,
         _ handler: @escaping (PartitionStore.Slot, StreamTask) async throws -> Void
     ) {
         stores[store].clock = clock
+        stores[store].hasDueResults = hasResults
         stores[store].onDue = handler
     }
 
-    /// Puts two sources into one subtopology.
-    func connect(_ first: Int, _ second: Int) {
+    func onHousekeeping(of store: Int, _ handler: @escaping (StreamTask) throws -> Void) {
+        stores[store].keepHouse = handler
+    }
+
+    /// Notes that the records of two sources meet in a merge, or in a join of two streams.
+    func merge(_ first: Int, _ second: Int) {
+        graph.connect(first, to: second)
+        graph.connect(second, to: first)
+        putIntoOneSubtopology(first, second)
+    }
+
+    /// Notes that the records of one source look up a table that comes from another.
+    func join(stream: Int, table: Int) {
+        graph.connect(table, to: stream)
+        joiningSources.append(stream)
+        canHaveLateRecords = true
+        putIntoOneSubtopology(stream, table)
+    }
+
+    private func putIntoOneSubtopology(_ first: Int, _ second: Int) {
         let connected = [subtopologyOfSource[first], subtopologyOfSource[second]]
         subtopologyOfSource = subtopologyOfSource.map { connected.contains($0) ? min(connected[0], connected[1]) : $0 }
     }

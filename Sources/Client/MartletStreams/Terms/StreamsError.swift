@@ -7,8 +7,9 @@ public struct StreamsError: Error, CustomStringConvertible {
         /// The topology or the configuration is wrong.
         case invalidTopology
         /// A topic does not fit: it is missing, has another number of partitions, or has foreign records or settings.
+        /// Also if a changelog was written for other windows, or with another encoding of the keys.
         case incompatibleTopic
-        /// A record could not be decoded or processed. See ``StreamsError/cause``.
+        /// A record could not be decoded or processed, or is late under ``LatePolicy/stop``. See ``StreamsError/cause``.
         case processing
         /// The state directory cannot be used: another process has it, or the disk is full.
         case stateDirectory

@@ -14,6 +14,13 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
     let isPartitionedByKey: Bool
     /// Those that can be among its records, or cause some of them.
     private(set) var delayedResults: [DelayedResults]
+    /// Whether it has all records of its sources, with their times. Behind a repartitioning, a sender's time then counts as its
+    /// stream time, so whether a record is late does not depend on which other keys share its new partition.
+    ///
+    /// After a filter that would be wrong. The records that remain may all be much older than the others.
+    var followsSender: Bool
+    /// Whether `withEventTime` has given its records other times than their inputs' timestamps.
+    private(set) var hasOwnEventTime: Bool
 
     /// Changes each value.
     public func mapValues<Output>(_ transform: @escaping (Key, Value) async throws -> Output) -> RecordStream<
@@ -38,11 +45,13 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
     public func flatMapValues<Output>(_ transform: @escaping (Key, Value) async throws -> [Output])
         -> RecordStream<Key, Output>
     {
-        chain { key, value, timestamp, task, next in
+        var outputs: RecordStream<Key, Output> = chain { key, value, timestamp, task, next in
             for output in try await transform(key, value) {
                 try await next.forward(key, output, at: timestamp, in: task)
             }
         }
+        outputs.followsSender = false
+        return outputs
     }
 
     /// Keeps the records for which `isIncluded` returns true.
@@ -50,45 +59,56 @@ public struct RecordStream<Key: Sendable, Value: Sendable> {
         branch(isIncluded).matching
     }
 
+    /// Keeps the records for which `isIncluded` returns true. Its last argument is the record's event time.
+    @_disfavoredOverload
+    public func filter(_ isIncluded: @escaping (Key, Value, Date) async throws -> Bool) -> Self {
+        split { key, value, timestamp in try await isIncluded(key, value, Date(milliseconds: timestamp)) }.matching
+    }
+
     /// Sends each record to one of two streams.
     public func branch(_ matches: @escaping (Key, Value) async throws -> Bool) -> (matching: Self, others: Self) {
-        let others: Self = makeStream()
+        split { key, value, _ in try await matches(key, value) }
+    }
+
+    /// Sends each record to one of two streams. The last argument of `matches` is the record's event time.
+    @_disfavoredOverload
+    public func branch(_ matches: @escaping (Key, Value, Date) async throws -> Bool) -> (matching: Self, others: Self) {
+        split { key, value, timestamp in try await matches(key, value, Date(milliseconds: timestamp)) }
+    }
+
+    @inline(__always)
+    private func split(_ matches: @escaping (Key, Value, Int64) async throws -> Bool) -> (matching: Self, others: Self)
+    {
+        var others: Self = makeStream()
         let rest = others.node
-        let matching: Self = chain { key, value, timestamp, task, next in
-            let target = try await matches(key, value) ? next : rest
+        var matching: Self = chain { key, value, timestamp, task, next in
+            let target = try await matches(key, value, timestamp) ? next : rest
             try await target.forward(key, value, at: timestamp, in: task)
         }
+        matching.followsSender = false
+        others.followsSender = false
         return (matching: matching, others: others)
     }
 
     /// The records of both streams. Their topics must have equally many partitions.
     public func merge(with other: Self) -> Self {
-        plan.connect(source, other.source)
         var merged: Self = makeStream(keepsKey: other.isPartitionedByKey)
-        merged.add(delayedResults: other.delayedResults)
+        merged.add(recordsOf: other)
         for input in [node, other.node] { input.addOperator(merged.node.forward) }
         return merged
     }
 
     /// Takes each record's event time from its content, for the windows, joins and timers behind this point.
     ///
-    /// The order in which a task takes records from several topics still follows their timestamps.
+    /// The order in which a task takes records from several topics still follows their timestamps. Call it before a
+    /// ``repartition(_:key:value:)``, which merges the partitions by the times that their records have there.
     public func withEventTime(_ time: @escaping (Key, Value) throws -> Date) -> Self {
-        chain { key, value, _, task, next in
+        var timed: Self = chain { key, value, _, task, next in
             try await next.forward(key, value, at: time(key, value).eventTime(), in: task)
         }
-    }
-
-    /// Sends the records through a topic, so that those with the same key meet in one task.
-    ///
-    /// The application creates the topic `APPLICATION-NAME-repartition`, and deletes the records that it has processed.
-    /// The topic gets as many partitions as the inputs that it is joined with, or else as those that it comes from.
-    public func repartition(_ name: String, key: Serde<Key>, value: Serde<Value>) -> Self {
-        plan.check(name: name)
-        let topic = Topic("\(plan.applicationID)-\(name)-repartition", key: key, value: value)
-        write(to: topic)
-        return TopologyBuilder(plan: plan).source(
-            topic, upstream: source, delayedResults: delayedResults.map(\.repartitioned))
+        timed.followsSender = false
+        timed.hasOwnEventTime = true
+        return timed
     }
 
     /// Writes each record with its event time, and with the headers of the input record that has caused it.
@@ -118,7 +138,7 @@ extension RecordStream {
     func makeStream<NewKey, Output>(keepsKey: Bool = true) -> RecordStream<NewKey, Output> {
         RecordStream<NewKey, Output>(
             plan: plan, node: Node(), source: source, isPartitionedByKey: isPartitionedByKey && keepsKey,
-            delayedResults: delayedResults)
+            delayedResults: delayedResults, followsSender: followsSender, hasOwnEventTime: hasOwnEventTime)
     }
 
     /// The stream to which the windows or sessions of a store forward their results when they close.
@@ -126,6 +146,14 @@ extension RecordStream {
         var results: RecordStream<Windowed<Key>, Result> = makeStream(keepsKey: false)
         results.add(delayedResults: [DelayedResults("the final results of \(name)")])
         return results
+    }
+
+    /// Notes that this stream's records also come from another one, as after a merge.
+    mutating func add<Other>(recordsOf other: RecordStream<Key, Other>) {
+        plan.merge(source, other.source)
+        add(delayedResults: other.delayedResults)
+        followsSender = followsSender && other.followsSender
+        hasOwnEventTime = hasOwnEventTime || other.hasOwnEventTime
     }
 
     mutating func add(delayedResults added: [DelayedResults]) {
@@ -147,19 +175,21 @@ extension RecordStream {
     }
 
     /// Adds the store of an operator on this stream, and returns its index.
-    func addStore(named name: String) -> Int {
+    func addStore(named name: String, meaning: StoreMeaning) -> Int {
         requirePartitioning(for: name)
-        return plan.addStore(named: name, source: source)
+        plan.check(name: name)
+        return plan.add(TopologyPlan.StoreDefinition(name: name, source: source, meaning: meaning))
     }
 
     /// Adds the store of an operator for which a record can be late, and returns its index.
-    func addWindowedStore(named name: String) -> Int {
+    func addWindowedStore(named name: String, meaning: StoreMeaning) -> Int {
+        plan.canHaveLateRecords = true
         for results in delayedResults {
             results.connect(toWindowsOf: name)
             // An operator that may never emit a delayed result reports the problem only when it emits one.
             if results.areCertain, let problem = results.problem { plan.reject(because: problem) }
         }
-        return addStore(named: name)
+        return addStore(named: name, meaning: meaning)
     }
 
     func requirePartitioning(for store: String) {

@@ -42,7 +42,7 @@ extension StateSource {
         -> [(window: Windowed<Key>, value: Value)]
     {
         try await query(key, in: store.store) { keyBytes, state, _ in
-            try StoredWindow.sessions(in: state.committedEntry(for: StoreKey.plain(keyBytes)))
+            try Timeline(store: state, key: keyBytes, usesPlainKey: true, readsCommitted: true).all()
         }
     }
 

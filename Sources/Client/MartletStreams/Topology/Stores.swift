@@ -8,9 +8,16 @@ public struct Store<Key: Sendable, Value: Sendable>: Sendable {
     public let name: String
     let key: Serde<Key>
     let value: Serde<Value>
+    let history: Duration
 
-    /// Equal keys must have equal bytes. Neither serde may encode anything as null.
-    public init(_ name: String, key: Serde<Key>, value: Serde<Value>) {
+    /// - Parameters:
+    ///   - name: 1 to 100 letters, digits, dots, underscores or hyphens.
+    ///   - history: for a table that is joined, how long its earlier values are kept. A record of the stream is late if it is
+    ///     more than this behind the stream time.
+    ///   - key: equal keys must have equal bytes. It must not encode a key as null.
+    ///   - value: must not encode a value as null.
+    public init(_ name: String, history: Duration = .seconds(3_600), key: Serde<Key>, value: Serde<Value>) {
+        self.history = history
         self.name = name
         self.key = key
         self.value = value
@@ -146,8 +153,22 @@ struct StoreCodec<Key: Sendable, Value: Sendable>: Sendable {
         return try await decode(value: value)
     }
 
+    /// - Parameter shape: as `StoreMeaning.shape`.
+    func meaning(shape: String) -> StoreMeaning {
+        StoreMeaning(shape: shape) { bytes in try await store.key.reread(bytes, context: keyContext) }
+    }
+
     private func notNull(_ bytes: [UInt8]?) throws -> [UInt8] {
         guard let bytes else { throw KafkaError(.serialization, "store \(store.name) cannot hold a null key or value") }
         return bytes
+    }
+}
+
+extension Serde {
+    /// Decodes a key, and encodes it again.
+    func reread(_ bytes: [UInt8], context: SerdeContext) async throws -> StoreSignature.Reading {
+        let key = try await decode(bytes, context: context)
+        let text = (key as? any LosslessStringConvertible).map { Array($0.description.utf8) }
+        return StoreSignature.Reading(bytes: try await encode(key, context: context), text: text)
     }
 }

@@ -20,19 +20,20 @@ public struct TopologyBuilder {
 
     /// The records of a topic. Their timestamps are their event times.
     public func stream<Key, Value>(from topic: Topic<Key, Value>) -> RecordStream<Key, Value> {
-        source(topic, upstream: nil, delayedResults: [])
+        source(topic, repartitioning: nil, delayedResults: [])
     }
 
     func source<Key, Value>(
-        _ topic: Topic<Key, Value>, upstream: Int?, delayedResults: [DelayedResults]
+        _ topic: Topic<Key, Value>, repartitioning: Repartitioning?, delayedResults: [DelayedResults]
     ) -> RecordStream<Key, Value> {
         let node = Node<Key, Value>()
-        let source = TopologyPlan.Source(topic: topic.name, upstream: upstream) { record, task in
+        let source = TopologyPlan.Source(topic: topic.name, repartitioning: repartitioning) { record, task in
             let (key, value) = try await topic.decode(record)
             try await node.forward(key, value, at: record.timestampMs, in: task)
         }
         return RecordStream(
-            plan: plan, node: node, source: plan.add(source), isPartitionedByKey: true, delayedResults: delayedResults)
+            plan: plan, node: node, source: plan.add(source), isPartitionedByKey: true, delayedResults: delayedResults,
+            followsSender: true, hasOwnEventTime: repartitioning?.hasOwnEventTime ?? false)
     }
 }
 

@@ -10,7 +10,7 @@ final class AssignedTask {
         /// Its stores read their changelogs, beside the work of the running tasks.
         case restoring(Task<Void, Never>)
         case failed(any Error)
-        /// The session has yet to notice the end of the restoration.
+        /// Its stores are up to date, and have the meaning that the topology gives them. The session has yet to start it.
         case restored
         case running
     }
@@ -31,6 +31,7 @@ final class AssignedTask {
 
     var isRunning: Bool { if case .running = state { true } else { false } }
     var isRestoring: Bool { if case .restoring = state { true } else { false } }
+    var isRestored: Bool { if case .restored = state { true } else { false } }
 
     /// Stops the fetching of the inputs that have more than `limit` bytes waiting, or of all until the task runs.
     func updateThrottles(of consumer: KafkaConsumer, limit: Int) {
@@ -52,6 +53,7 @@ final class AssignedTask {
             Task {
                 do {
                     for store in task.stores { try await restore(store, client: worker.client, cacheBytes: cacheBytes) }
+                    try await task.verifyStores()
                     state = .restored
                 } catch let error as KafkaError where error.code == .offsetOutOfRange {
                     state = .failed(StreamsError(.changelogTruncated, error.message))

@@ -41,10 +41,23 @@ struct GroupBacklog: Sendable {
             guard let partition = awaitedEnds.keys.min() else { return }
             if .now >= nextWarning {
                 metadata["partition"] = "\(partition)"
-                client.reporter.log(.warning, "windows stay open until a backlog is processed", metadata)
+                client.reporter.log(.warning, "records wait until a backlog is processed", metadata)
                 nextWarning = .now + Self.warningInterval
             }
             try await Task.sleep(for: pollInterval)
+        }
+    }
+
+    /// Looks up the ends of some partitions, as often as that takes. It throws only if it is cancelled.
+    func waitForEnds(of partitions: [TopicPartition]) async throws -> [TopicPartition: Int64] {
+        while true {
+            do {
+                return try await client.admin.positions(of: partitions, at: .latest).mapValues(\.offset)
+            } catch let error as KafkaError {
+                let metadata = ["application": group, "error": "\(error)"]
+                client.reporter.log(.warning, "records wait until the ends of the inputs are known", metadata)
+            }
+            try await Task.sleep(for: .seconds(1))
         }
     }
 

@@ -24,6 +24,11 @@ public struct StreamsApplication: Sendable {
         public var guarantee = Guarantee.exactlyOnce
         /// By default the application stops.
         public var errorPolicy = ErrorPolicy.stop
+        /// By default a late record goes to the topic `ID-late`.
+        public var latePolicy = LatePolicy.writeToTopic
+        /// How long a record waits for older ones that producers have yet to write to other partitions, by default 100 ms:
+        /// `max.task.idle.ms`. It applies where partitions meet before a store: in a join, a merge or a repartitioning.
+        public var inputDelay = Duration.milliseconds(100)
         /// How often results are committed, and so become visible, by default every 100 ms: `commit.interval.ms`.
         public var commitInterval = Duration.milliseconds(100)
         /// A killed instance holds up readers of its outputs for at most this long, by default 10 s:
@@ -59,6 +64,9 @@ public struct StreamsApplication: Sendable {
             throw StreamsError(
                 .invalidTopology, "commitInterval must be between 1 ms and 1 hour, and cacheBytes at least 4")
         }
+        guard (.zero...Duration.seconds(3_600)).contains(configuration.inputDelay) else {
+            throw StreamsError(.invalidTopology, "inputDelay must be between 0 and 1 hour")
+        }
         worker = try Worker(topology: topology, client: client, configuration: configuration)
     }
 
@@ -91,7 +99,7 @@ public struct StreamsApplication: Sendable {
     ///
     /// It looks up each window that may be open, and no record is processed meanwhile. If the grace spans thousands of
     /// windows, limit the search with `start`, which leaves out those that have ended by then.
-    /// A window that stays open only for a backlog before a repartitioning is left out too.
+    /// The windows of records from the future are left out too.
     ///
     /// - Throws: as ``value(for:in:)``.
     public func windows<Key, Value>(for key: Key, in store: WindowStore<Key, Value>, from start: Date? = nil)

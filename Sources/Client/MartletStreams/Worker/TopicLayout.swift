@@ -9,6 +9,8 @@ struct TopicLayout {
     /// By the index of the store.
     private(set) var changelogs: [Int: Changelog] = [:]
 
+    /// The number of partitions of each input whose keys have state.
+    private var inputPartitionCounts: [String: Int] = [:]
     private let client: KafkaClient
     private let configuration: StreamsApplication.Configuration
 
@@ -25,6 +27,9 @@ struct TopicLayout {
                 ?? 1
             partitionCounts.append(count)
             for index in subtopology.sources { countsBySource[index] = count }
+            for source in sources where source.upstream == nil && !subtopology.stores.isEmpty {
+                inputPartitionCounts[source.topic] = count
+            }
             for source in sources where source.upstream != nil {
                 // Retention by time would delete unprocessed records, since they have the timestamps of their events.
                 try await createInternal(
@@ -35,6 +40,29 @@ struct TopicLayout {
                 try await createInternal(topic, partitions: count, settings: ["cleanup.policy": "compact"])
                 changelogs[index] = try await describeChangelog(topic)
             }
+        }
+        if plan.canHaveLateRecords, configuration.latePolicy == .writeToTopic {
+            try await createIfMissing(plan.lateTopic, partitions: nil, settings: ["cleanup.policy": "delete"])
+        }
+    }
+
+    static func growth(of topic: String) -> StreamsError {
+        StreamsError(
+            .incompatibleTopic,
+            "\(topic) has got more partitions, so its keys have moved away from their state: "
+                + "start anew with another application id")
+    }
+
+    /// Call it after records are fetched, and before their results are committed. Waiting for a rebalance would not do:
+    ///
+    /// 1. An input gets a third partition.
+    /// 2. A producer learns that, and writes a key of partition 0 to partition 1.
+    /// 3. Task 1 counts that key from zero, minutes before the group notices the third partition.
+    func checkPartitionCounts() async throws {
+        guard !inputPartitionCounts.isEmpty else { return }
+        let cluster = try await client.metadata(of: Array(inputPartitionCounts.keys))
+        for (topic, count) in inputPartitionCounts where cluster.topics[topic]?.partitions.count ?? count > count {
+            throw Self.growth(of: topic)
         }
     }
 
@@ -63,7 +91,8 @@ struct TopicLayout {
         return counts.first
     }
 
-    private func createInternal(_ topic: String, partitions: Int, settings: [String: String]) async throws {
+    /// - Parameter partitions: nil for the broker's default.
+    private func createIfMissing(_ topic: String, partitions: Int?, settings: [String: String]) async throws {
         // An application that may only use its topics, and not create them, works if they exist.
         if try await client.metadata(of: [topic]).topics[topic] == nil {
             var defaults = ["segment.bytes": "\(64 << 20)", "message.timestamp.type": "CreateTime"]
@@ -79,6 +108,10 @@ struct TopicLayout {
                 // Another instance was faster.
             }
         }
+    }
+
+    private func createInternal(_ topic: String, partitions: Int, settings: [String: String]) async throws {
+        try await createIfMissing(topic, partitions: partitions, settings: settings)
         let actual = try await client.admin.partitions(of: topic).count
         guard actual == partitions else {
             throw StreamsError(

@@ -1,5 +1,6 @@
 import MartletAdmin
 import MartletClient
+import MartletClocks
 import MartletCollections
 
 /// The work of one member of the group: it follows the assignment, feeds the tasks, and commits for all of them together.
@@ -20,6 +21,8 @@ final class WorkerSession {
     private static let maximumRestorations = 4
     /// The longest wait for records. The end of a restoration and a call of `finish` are noticed after it.
     private static let longestWait = Duration.milliseconds(100)
+    /// The longest wait for records while a task waits for a barrier, whose answer causes no event.
+    private static let longestWaitForBarrier = Duration.milliseconds(10)
     /// After a crash, the changelogs are read again from the last save.
     private static let saveInterval = Duration.seconds(30)
 
@@ -35,13 +38,16 @@ final class WorkerSession {
     private let subtopologyOfTopic: [String: Int]
     private(set) var hasCommitted = false
     private var tasks: [TaskID: AssignedTask] = [:]
-    /// By the index of the subtopology, for those that read a repartition topic.
-    private var watermarks: [Int: Watermarks] = [:]
+    /// One for each lane that needs barriers.
+    private var barrierRounds: [BarrierRounds] = []
+    /// No task runs before the stores of the first assignment are verified. So a changed topology commits nothing.
+    private var hasVerifiedStores = false
     /// The tasks that may have work, in the order of their turns.
     private var pending = Deque<AssignedTask>()
     private var nextCommit = ContinuousClock.now
     /// Those that were committed since the last warning.
     private var lateRecordCount = 0
+    private var futureRecordCount = 0
     private var nextWarning = ContinuousClock.now
     private var nextSave = ContinuousClock.now + saveInterval
 
@@ -63,8 +69,12 @@ final class WorkerSession {
                 subtopology.sources.map { (plan.sources[$0].topic, index) }
             })
         for (index, subtopology) in subtopologies.enumerated() {
-            guard subtopology.sources.contains(where: { plan.sources[$0].upstream != nil }) else { continue }
-            watermarks[index] = Watermarks(backlog: backlog(reaching: subtopology))
+            for (laneIndex, lane) in subtopology.lanes.enumerated() where lane.needsBarriers {
+                barrierRounds.append(
+                    BarrierRounds(
+                        subtopology: index, lane: laneIndex, backlog: backlog(of: lane),
+                        inputDelay: configuration.inputDelay))
+            }
         }
     }
 
@@ -77,13 +87,14 @@ final class WorkerSession {
             // Each round reads an event. So a rebalance is noticed after one commit interval, however slow the records are.
             while !isFinished() {
                 try advanceRestorations(on: worker)
-                let deadline = pending.isEmpty ? min(nextCommit, .now + Self.longestWait) : .now
+                let wait = barrierRounds.contains(where: \.isUnderWay) ? Self.longestWaitForBarrier : Self.longestWait
+                let deadline = pending.isEmpty ? min(nextCommit, .now + wait) : .now
                 if let event = try await consumer.nextEvent(until: deadline) { try await handle(event) }
-                finishWatermarkRounds()
+                finishBarrierRounds()
                 let isDone = try await processPendingTasks()
+                startBarrierRounds()
                 guard !isDone || .now >= nextCommit else { continue }
                 try await commit()
-                startWatermarkRounds()
                 // Timers of the wall clock, and inputs that have caught up, cause no event.
                 for assigned in runningTasks { schedule(assigned) }
             }
@@ -136,23 +147,25 @@ final class WorkerSession {
         try await layout.refreshChangelogs()
         let assignment = Set(consumer.assignment)
         for id in Set(partitions.compactMap(taskID)) {
-            guard id.partition < layout.partitionCounts[id.subtopology] else {
-                throw StreamsError(.incompatibleTopic, "an input topic has got more partitions, so its keys have moved")
-            }
             let subtopology = subtopologies[id.subtopology]
+            let partitionCount = layout.partitionCounts[id.subtopology]
+            guard id.partition < partitionCount else { throw TopicLayout.growth(of: "an input topic") }
             let inputs = subtopology.sources.map { TopicPartition(plan.sources[$0].topic, id.partition) }
             guard assignment.isSuperset(of: inputs) else { continue }
-            let stores = try subtopology.stores.compactMap { layout.changelogs[$0] }.map {
-                try PartitionStore(changelog: $0, partition: id.partition, database: database)
-            }
-            for store in stores { store.holdsWatermark = watermarks[id.subtopology] != nil }
             let settings = StreamTask.Settings(
-                errorPolicy: configuration.errorPolicy,
-                producer: client.configuration.producer,
-                maximumTimeAhead: configuration.maximumTimeAhead)
-            let assigned = AssignedTask(
-                StreamTask(of: subtopology, partition: id.partition, plan: plan, stores: stores, settings: settings))
-            assigned.needsFirstCommit = !watermarks.isEmpty
+                errorPolicy: configuration.errorPolicy, latePolicy: configuration.latePolicy,
+                producer: client.configuration.producer, maximumTimeAhead: configuration.maximumTimeAhead,
+                partitionCount: partitionCount)
+            let task = try StreamTask(of: subtopology, partition: id.partition, plan: plan, settings: settings) {
+                index, sortsDueKeys in
+                guard let changelog = layout.changelogs[index] else {
+                    preconditionFailure("each store has a changelog")
+                }
+                return try PartitionStore(
+                    changelog: changelog, partition: id.partition, database: database, sortsDueKeys: sortsDueKeys)
+            }
+            let assigned = AssignedTask(task)
+            assigned.needsFirstCommit = plan.sources.contains { $0.repartitioning?.stores != nil }
             tasks[id] = assigned
             assigned.updateThrottles(of: consumer, limit: inputLimit)
             try await consumer.resume(inputs)
@@ -186,16 +199,17 @@ final class WorkerSession {
 
     private func advanceRestorations(on worker: isolated Worker) throws {
         var count = tasks.values.count(where: \.isRestoring)
+        if !hasVerifiedStores { hasVerifiedStores = !tasks.isEmpty && tasks.values.allSatisfy(\.isRestored) }
         for assigned in tasks.values {
             switch assigned.state {
             case .waiting where count < Self.maximumRestorations:
                 assigned.startRestoring(on: worker, cacheBytes: configuration.cacheBytes / Self.maximumRestorations)
                 count += 1
-            case .restored:
+            case .restored where hasVerifiedStores:
                 assigned.startRunning()
                 schedule(assigned)
             case .failed(let error): throw error
-            case .waiting, .restoring, .running: break
+            case .waiting, .restoring, .restored, .running: break
             }
         }
     }
@@ -222,7 +236,7 @@ final class WorkerSession {
     private func positions(of task: StreamTask) -> [TopicPartition: LogPosition] {
         var positions: [TopicPartition: LogPosition] = [:]
         for input in task.inputs {
-            positions[input.partition] = input.first?.position ?? consumer.position(of: input.partition)
+            positions[input.partition] = input.unprocessedPosition ?? consumer.position(of: input.partition)
         }
         return positions
     }
@@ -257,36 +271,39 @@ final class WorkerSession {
         }
         // Only offsets in a transaction fence a former owner. So not even a timer may fire before all are known.
         guard assigned.isRunning, assigned.committedPositions.count == task.inputs.count else { return true }
-        for index in task.inputs.indices {
-            task.inputs[index].isCaughtUp = consumer.lag(of: task.inputs[index].partition) == 0
+        for input in task.inputs {
+            input.fetchedOffset = consumer.position(of: input.partition)?.offset ?? input.fetchedOffset
+            input.lag = consumer.lag(of: input.partition)
         }
-        return try await task.process(wallTime: currentTime(), limit: limit) { [nextCommit] in .now >= nextCommit }
+        let time = TaskTime(wallTime: currentTime().timestamp)
+        return try await task.process(at: time, limit: limit) { [nextCommit] in .now >= nextCommit }
     }
 
-    // MARK: Watermarks
+    // MARK: Barriers
 
-    private func backlog(reaching subtopology: TopologyPlan.Subtopology) -> GroupBacklog {
-        let topics = plan.sources(reaching: subtopology).compactMap { source in
-            subtopologyOfTopic[source.topic].map { (name: source.topic, partitionCount: layout.partitionCounts[$0]) }
+    private func backlog(of lane: LanePlan) -> GroupBacklog {
+        let topics = lane.upstream.map { plan.sources[$0].topic }.compactMap { topic in
+            subtopologyOfTopic[topic].map { (name: topic, partitionCount: layout.partitionCounts[$0]) }
         }
         return GroupBacklog(
             client: client, group: configuration.id, topics: topics,
-            pollInterval: min(configuration.commitInterval, .seconds(1)))
+            pollInterval: min(configuration.commitInterval / 2, .seconds(1)))
     }
 
     private func runningTasks(ofSubtopology index: Int) -> [AssignedTask] {
         tasks.compactMap { id, assigned in id.subtopology == index && assigned.isRunning ? assigned : nil }
     }
 
-    private func startWatermarkRounds() {
-        for (index, watermarks) in watermarks { watermarks.startRound(for: runningTasks(ofSubtopology: index)) }
+    private func startBarrierRounds() {
+        for rounds in barrierRounds { rounds.startRound(for: runningTasks(ofSubtopology: rounds.subtopology)) }
     }
 
-    private func finishWatermarkRounds() {
-        for (index, watermarks) in watermarks {
-            let hasFinished = watermarks.finishRound()
-            guard hasFinished else { continue }
-            for assigned in runningTasks(ofSubtopology: index) { schedule(assigned) }
+    private func finishBarrierRounds() {
+        for rounds in barrierRounds {
+            // A task may have been closed meanwhile.
+            for assigned in rounds.finishRound() where tasks.values.contains(where: { $0 === assigned }) {
+                schedule(assigned)
+            }
         }
     }
 
@@ -304,7 +321,7 @@ final class WorkerSession {
             }
         }
         if !changed.isEmpty { try await commit(changed) }
-        warnOfLateRecords()
+        warnOfUntimelyRecords()
         try await saveIfDue()
         nextCommit = .now + configuration.commitInterval
     }
@@ -315,6 +332,7 @@ final class WorkerSession {
         let inputs = Dictionary(uniqueKeysWithValues: changes.flatMap(\.positions))
         let lastRecords: [TopicPartition: ChangelogPosition]
         do {
+            try await layout.checkPartitionCounts()
             let size = uncommittedBytes
             let began = ContinuousClock.now
             defer { commitLimit.adjust(afterCommitOf: size, duration: .now - began) }
@@ -351,21 +369,31 @@ final class WorkerSession {
     }
 
     private func report(_ task: StreamTask) {
-        lateRecordCount += task.lateRecordCount
+        lateRecordCount += task.counts.lateRecords
+        futureRecordCount += task.counts.futureRecords
         let counts = [
-            "kafka_streams_records_total": task.recordCount, "kafka_streams_late_records_total": task.lateRecordCount,
-            "kafka_streams_dead_letters_total": task.deadLetterCount,
+            "kafka_streams_records_total": task.counts.records,
+            "kafka_streams_late_records_total": task.counts.lateRecords,
+            "kafka_streams_future_records_total": task.counts.futureRecords,
+            "kafka_streams_dead_letters_total": task.counts.deadLetters,
         ]
         for (label, count) in counts where count > 0 {
             client.reporter.count(label, ["application": configuration.id], by: count)
         }
     }
 
-    private func warnOfLateRecords() {
-        guard lateRecordCount > 0, .now >= nextWarning else { return }
-        let metadata = ["application": configuration.id, "count": "\(lateRecordCount)"]
-        client.reporter.log(.warning, "late records were left out of closed windows", metadata)
+    private func warnOfUntimelyRecords() {
+        guard lateRecordCount + futureRecordCount > 0, .now >= nextWarning else { return }
+        if lateRecordCount > 0 {
+            let metadata = ["application": configuration.id, "count": "\(lateRecordCount)", "topic": plan.lateTopic]
+            client.reporter.log(.warning, "records have come too late for a window or a join", metadata)
+        }
+        if futureRecordCount > 0 {
+            let metadata = ["application": configuration.id, "count": "\(futureRecordCount)"]
+            client.reporter.log(.warning, "records are ahead of this machine's clock, and close no windows", metadata)
+        }
         lateRecordCount = 0
+        futureRecordCount = 0
         nextWarning = .now + .seconds(30)
     }
 

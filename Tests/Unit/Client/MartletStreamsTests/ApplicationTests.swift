@@ -143,6 +143,15 @@ extension StreamsApplication {
     }
 }
 
+extension KafkaClient {
+    /// Waits until an application has created a topic and has written to it.
+    @discardableResult
+    fileprivate func awaitRecord(in topic: String) async throws -> ConsumerRecord? {
+        try await eventually { (try? await admin.partitions(of: topic)) != nil }
+        return try await withConsumer(.topics([topic])) { try await $0.records.next() }
+    }
+}
+
 private func eventually(_ condition: () async throws -> Bool) async throws {
     while try await !condition() { try await Task.sleep(for: .milliseconds(10)) }
 }
@@ -163,9 +172,10 @@ struct ApplicationTests {
             try files.moveItem(atPath: site.directory("stale"), toPath: site.directory())
             try await round(3, restoring: 10)
             try files.removeItem(atPath: site.directory())
-            try await round(4, restoring: 30)
+            // Each of the two partitions also has its signature.
+            try await round(4, restoring: 32)
             try Data(repeating: 7, count: 10_000).write(to: URL(filePath: site.directory() + "/state.sqlite"))
-            try await round(5, restoring: 40)
+            try await round(5, restoring: 42)
 
             // The disk drops all writes of a run, except those of the file's header.
             let file = URL(filePath: site.directory() + "/state.sqlite")
@@ -174,7 +184,7 @@ struct ApplicationTests {
             var damaged = try Data(contentsOf: file).prefix(4_096)
             damaged.append(oldPages)
             try damaged.write(to: file)
-            try await round(7, restoring: 60)
+            try await round(7, restoring: 62)
         }
     }
 
@@ -262,6 +272,69 @@ struct ApplicationTests {
         }
     }
 
+    /// No record follows the one that is joined.
+    @Test(arguments: [true, false]) func aJoinSeesItsTimeBehindARepartitioning(ofStream: Bool) async throws {
+        let other = Topic("other", key: .string, value: .int64)
+        let topology = Topology { builder in
+            let stream = builder.stream(from: input)
+            let rows = builder.stream(from: other)
+            let table = (ofStream ? rows : rows.repartition("rows")).count(in: sums)
+            (ofStream ? stream.repartition("keys") : stream).leftJoin(table) { $1 ?? 0 }.write(to: output)
+        }
+        try await Site.run { site in
+            try await site.client.admin.createTopic(other.name, partitions: 2)
+            for time in [1, 3] as [Int64] { try await site.write(keys: 10, to: other, at: time) }
+            try await site.write(keys: 10, at: 2)
+            try await site.application(topology).during {
+                let values = try await site.outputs(10)
+                #expect(Set(values.values) == [[1]])
+            }
+        }
+    }
+
+    @Test func aChangedWindowStopsTheApplicationBeforeItCommits() async throws {
+        func topology(size: Duration) -> Topology {
+            let store = WindowStore("counts", size: size, grace: .zero, key: .string, value: .int64)
+            return Topology { builder in
+                let stream = builder.stream(from: input)
+                stream.repartition("keys").count(in: store).changes.map { ($0.key, $1) }.write(to: output)
+            }
+        }
+        try await Site.run { site in
+            try await site.write(keys: 1, at: 1)
+            try await site.application(topology(size: .seconds(1))).during { try await site.outputs(1) }
+            try await site.write(keys: 10, at: 2)
+            let error = await #expect(throws: StreamsError.self) {
+                try await site.application(topology(size: .seconds(5)), in: "b").run()
+            }
+            #expect(error?.description.contains("store counts has windows of 1000 ms") == true)
+            let progress = try await site.client.admin.describeGroup("app").partitions
+            #expect(progress.filter { $0.key.topic == input.name }.compactMap(\.value.committed).reduce(0, +) == 1)
+        }
+    }
+
+    /// The application's client does not notice the new partition by itself, since another one adds it.
+    @Test func nothingIsCommittedAfterAnInputHasGotMorePartitions() async throws {
+        try await Site.run { site in
+            let error = await #expect(throws: StreamsError.self) {
+                try await site.application().during {
+                    try await site.client.producer.send(record(at: 1, partition: 0))
+                    try await site.outputs(1)
+                    try await KafkaClient.withClient(site.broker.clientConfiguration) { other in
+                        try await other.admin.increasePartitions(of: input.name, to: 3)
+                        try await other.producer.send(record(at: 2, partition: 1))
+                    }
+                    try await Task.sleep(for: .seconds(600))
+                }
+            }
+            #expect(error?.code == .incompatibleTopic)
+            let count = try await site.client.withConsumer(.topics([output.name], untilEnd: true)) {
+                try await $0.records.reduce(0) { count, _ in count + 1 }
+            }
+            #expect(count == 1)
+        }
+    }
+
     @Test func inputsOfDifferentSizesNeedARepartitioning() async throws {
         let other = Topic("other", key: .string, value: .int64)
         func topology(repartitions: Bool) -> Topology {
@@ -304,7 +377,7 @@ struct ApplicationTests {
         }
     }
 
-    /// Each record has two matches, except that of 500 ms. Its result comes only when the join's watermark advances.
+    /// Each record has two matches, except that of 500 ms. Its result comes only when the join's stream time advances.
     @Test func aJoinBehindARepartitioningFindsAllMatchesOfABacklog() async throws {
         let other = Topic("other", key: .string, value: .int64)
         let topology = Topology { builder in
@@ -336,10 +409,7 @@ struct ApplicationTests {
                     try await site.writeBacklog(partitions: [0])
                     let first = try site.application(topology)
                     try await first.during {
-                        try await eventually {
-                            let windows = try? await first.windows(for: "k", in: seconds)
-                            return windows?.last?.window.startMs == 20_000
-                        }
+                        try await site.client.awaitRecord(in: "app-keys-repartition-buffer-changelog")
                     }
                 }
             }
@@ -355,6 +425,8 @@ struct ApplicationTests {
                 let values = try await site.outputs(21)
                 #expect(values["k"]?.last == 2)
             }
+            let late = try await site.client.awaitRecord(in: "app-late")
+            #expect(late?.headers[text: "__streams.late.time"] == "0")
         }
     }
 

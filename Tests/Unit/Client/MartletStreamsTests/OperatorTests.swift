@@ -76,6 +76,96 @@ struct OperatorTests {
         #expect(try await driver.put("a") == ["a: left 1"])
     }
 
+    @Test func aJoinFindsTheValueOfItsTimeWithinTheHistory() async throws {
+        let store = Store("prices", history: .milliseconds(100), key: .string, value: .int64)
+        let topology = Topology { $0.stream(from: input).leftJoin($0.table(from: other, in: store)) { $1 ?? 0 }.show() }
+        let driver = try TestDriver(topology)
+        for time in [10, 30, 20] as [Int64] { try await driver.put("a", time, at: time, to: other) }
+        var found: [String] = []
+        for time in [130, 30, 29] as [Int64] { found += try await driver.put("a", at: time) }
+        #expect(found == ["a: 30", "a: 30"])
+        #expect(driver.readLateRecords().map { $0.headers[text: "__streams.late.time"] } == ["29"])
+        // A query gets the value that was written last, which compaction keeps too.
+        #expect(try await driver.value(for: "a", in: store) == 20)
+
+        let strict = try TestDriver(topology, errorPolicy: .deadLetter(topic: "dead"), latePolicy: .stop)
+        try await strict.put("a", at: 130)
+        let error = await #expect(throws: StreamsError.self) { try await strict.put("a", at: 29) }
+        #expect(error?.record?.offset == 1 && error?.description.contains("too late for store prices") == true)
+    }
+
+    @Test func theHistoryOfATableExpiresBesideAQuietStream() async throws {
+        let store = Store("prices", history: .milliseconds(100), key: .string, value: .int64)
+        let driver = try TestDriver(
+            Topology { $0.stream(from: input).leftJoin($0.table(from: other, in: store)) { $1 ?? 0 }.show() })
+        for time in [10, 1_000] as [Int64] { try await driver.put("a", time, at: time, to: other) }
+        #expect(try await driver.put("a", at: 20) == ["a: 10"])
+        for _ in 0..<2 { try await driver.advanceWallClock(by: .seconds(3_600)) }
+        #expect(try await driver.put("a", at: 20) + driver.put("a", at: 900) == ["a: 10"])
+        #expect(driver.readLateRecords().count == 1)
+    }
+
+    @Test(arguments: [false, true]) func aRecordFromTheFutureMakesNoOtherLate(repartitions: Bool) async throws {
+        let store = WindowStore("counts", size: .seconds(1), grace: .zero, key: .string, value: .int64)
+        let driver = try TestDriver(
+            Topology { builder in
+                let stream = builder.stream(from: input).withEventTime { time($1) }
+                let keyed = repartitions ? stream.repartition("keys", key: .string, value: .int64) : stream
+                keyed.count(in: store).finalResults.showWindows()
+            })
+        let year9000: Int64 = 221_845_392_000_000
+        var results: [String] = []
+        for time in [1, year9000, year9000, 2, 1_000, 3] { results += try await driver.put("a", time) }
+        #expect(results == ["a 0-1000: 2"] && driver.readLateRecords().count == 1)
+
+        // If all records are ahead of the clock, each counts once the clock has reached it.
+        try await driver.advanceWallClock(by: .milliseconds(year9000 - 60_000))
+        #expect(try await driver.put("a", year9000 + 1_000) == [])
+        try await driver.advanceWallClock(by: .seconds(60))
+        #expect(
+            try await driver.put("a", year9000 + 60_000) == ["a 1000-2000: 1", "a \(year9000)-\(year9000 + 1_000): 2"])
+    }
+
+    @Test func timesThatPassTheClockInSmallStepsCloseWindows() async throws {
+        let store = WindowStore("counts", size: .seconds(1), grace: .zero, key: .string, value: .int64)
+        let driver = try TestDriver(Topology { $0.stream(from: input).count(in: store).finalResults.showWindows() })
+        let year9000: Int64 = 221_845_392_000_000
+        try await driver.advanceWallClock(by: .milliseconds(year9000))
+        var results: [String] = []
+        for step in 0...5 as ClosedRange<Int64> { results += try await driver.put("a", at: year9000 + 9_000 * step) }
+        #expect(results.count == 5)
+    }
+
+    @Test func aFilterCanSeeTheTime() async throws {
+        let driver = try TestDriver(Topology { $0.stream(from: input).filter { _, _, at in at < time(5) }.show() })
+        #expect(try await driver.put("a", at: 4) + driver.put("b", at: 5) == ["a: 1"])
+    }
+
+    @Test func theOpenSessionsOfAKeyNeedNotFitIntoARecord() async throws {
+        let store = SessionStore("visits", gap: .milliseconds(1), grace: .seconds(9), key: .string, value: .bytes)
+        let driver = try TestDriver(
+            Topology {
+                $0.stream(from: input).aggregate(
+                    in: store, initial: [UInt8](repeating: 0, count: 100_000), update: { _, _ in }, merge: { _, _ in })
+            })
+        for time in 0..<20 as Range<Int64> { try await driver.put("a", at: 10 * time) }
+        #expect(try await driver.sessions(for: "a", in: store).count == 20)
+    }
+
+    @Test func theDriverGoesOnAfterAnErrorBehindARepartitioning() async throws {
+        let driver = try TestDriver(
+            Topology { builder in
+                builder.stream(from: input).repartition("keys", key: .string, value: .int64)
+                    .aggregate(in: sums, initial: 0) { sum, value in
+                        guard value != 13 else { throw Planned() }
+                        sum += value
+                    }.changes.write(to: other)
+            })
+        await #expect(throws: StreamsError.self) { try await driver.put("a", 13) }
+        try await driver.write(input.record(key: "a", value: 1, headers: [Header("trace", "x")]))
+        #expect(driver.readRecords(of: other.name).map(\.headers) == [[Header("trace", "x")]])
+    }
+
     @Test func hoppingWindowsTakeRecordsUntilTheirGraceIsOver() async throws {
         let store = WindowStore(
             "counts", size: .milliseconds(10), advance: .milliseconds(5), grace: .milliseconds(2), key: .string,
@@ -118,6 +208,9 @@ struct OperatorTests {
         #expect(try await driver.put("a", 5, at: 115, to: other) == [])
         #expect(try await driver.put("c", 6, at: 116, to: other) == ["b: 3+0"])
         #expect(try await driver.put("d", 7, at: 50) == ["d: 7+0"])
+        #expect(driver.readLateRecords().map(\.key) == [Array("d".utf8)])
+        // Its window has passed, but not its grace.
+        #expect(try await driver.put("f", 9, at: 103) + driver.put("f", 1, at: 113, to: other) == ["f: 9+1"])
         #expect(try await driver.put("e", 8, at: 999) == ["a: 0+5", "c: 0+6"])
     }
 
@@ -194,6 +287,23 @@ struct OperatorTests {
             ("read twice", Topology { _ = [$0.stream(from: input), $0.stream(from: input)] }),
             ("call repartition", Topology { _ = $0.stream(from: input).map { ($0, $1) }.count(in: sums) }),
             ("two operators", Topology { _ = $0.stream(from: input).count(in: sums).changes.count(in: sums) }),
+            (
+                "meet the stream from which they come",
+                Topology { builder in
+                    let stream = builder.stream(from: input)
+                    let counts = stream.repartition("keys", key: .string, value: .int64).count(in: sums)
+                    stream.join(counts) { $1 }.show()
+                }
+            ),
+            (
+                "come by their timestamps",
+                Topology { builder in
+                    builder.stream(from: input).withEventTime { time($1) }.repartition(
+                        "keys", key: .string, value: .int64
+                    )
+                    .merge(with: builder.stream(from: other)).count(in: sums)
+                }
+            ),
             ("advance of w", Topology { _ = $0.stream(from: input).count(in: endless) }),
             (
                 "letters, digits",

@@ -65,7 +65,11 @@ func windowsJoinsAndTimers(
     let stream = builder.stream(from: sales)
     stream.count(in: visits).finalResults.map { visit, count in (visit.key, "\(count) in a visit") }.write(to: receipts)
     stream.count(in: hours).finalResults.map { hour, count in (hour.key, "\(count) in an hour") }.write(to: receipts)
-    let names = builder.table(from: customers, in: Store("names", key: .string, value: .string))
+    let opening = Date(timeIntervalSince1970: 1_700_000_000)
+    let plausible = builder.stream(from: sales).filter { _, _, time in time >= opening && time < .now + 60 }
+    plausible.mapValues { _, sale in sale.item }.write(to: receipts)
+    let names = builder.table(
+        from: customers, in: Store("names", history: .seconds(7_200), key: .string, value: .string))
     builder.stream(from: sales)
         .leftJoin(names) { sale, name in "\(name ?? "somebody") bought \(sale.item)" }
         .write(to: receipts)
