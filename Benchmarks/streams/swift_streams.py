@@ -1,10 +1,13 @@
-"""MartletStreams beside Kafka Streams, in turns against one broker: a count in windows over 100,000 keys.
+"""MartletStreams beside Kafka Streams, in turns against one broker: a count in windows, and a join, over 100,000 keys.
 
 Both are exactly-once with their defaults: one processing thread, and a commit every 100 ms. They work off a backlog on
-4 partitions, in which a window of one minute has a million records. The first third of it is not measured, so that the
-JVM is warm. Both have to reach the same counts.
+4 partitions, in which a window of one minute has a million records. Both have to reach the same results.
+
+The first third of the count is not measured, so that the JVM is warm. The join repartitions the events, and looks each
+up in a versioned table. It is measured from the start, since MartletStreams sorts a backlog before it joins it.
 """
 
+import argparse
 import collections
 import os
 import random
@@ -46,7 +49,45 @@ def write_events(broker, count):
     return expected
 
 
-def run(broker, command, name, options):
+def write_plans(broker: brokers.Martlet) -> None:
+    """A user's plan is its number. The rows are older than all events."""
+    cli.call(broker, "topic", "create", "plans", "--partitions", str(PARTITIONS))
+    producer = confluent_kafka.Producer({"bootstrap.servers": broker.address, "partitioner": "murmur2_random"})
+    timestamp = int(time.time()) * 1000 - 3_600_000 - 2 * WINDOW_MS
+    for key in range(KEYS):
+        producer.produce("plans", struct.pack(">q", key), f"user-{key}", timestamp=timestamp)
+        if key % 50_000 == 0:
+            producer.flush()
+    producer.flush()
+
+
+def run_join(broker: brokers.Martlet, command: list, name: str, options: argparse.Namespace) -> Figures:
+    cli.call(broker, "topic", "create", name, "--partitions", str(PARTITIONS))
+    reader = confluent_kafka.Consumer({"bootstrap.servers": broker.address, "group.id": "unused"})
+    outputs = [confluent_kafka.TopicPartition(name, index, 0) for index in range(PARTITIONS)]
+    start = time.monotonic()
+    with Program(*command, broker.address, name, broker.directory / name) as program:
+        # The ends also count the markers of transactions, which are about a thousandth of the records.
+        while sum(reader.get_watermark_offsets(each)[1] for each in outputs) < options.records:
+            assert not program.ended, program.lines
+            time.sleep(0.05)
+        figures = Figures(
+            options.records / (time.monotonic() - start),
+            cpu_seconds(program.process.pid) / options.records,
+            peak_resident_bytes(program.process.pid),
+        )
+        reader.assign(outputs)
+        count = 0
+        while count < options.records:
+            assert not program.ended, program.lines
+            for each in reader.consume(100_000, 0.2):
+                assert each.key() == b"user-%d" % struct.unpack(">q", each.value()), f"{name} has a wrong plan"
+                count += 1
+    reader.close()
+    return figures
+
+
+def run_count(broker, command, name, options):
     total = options.records
     cli.call(broker, "topic", "create", name, "--partitions", str(PARTITIONS))
     settings = {"bootstrap.servers": broker.address, "group.id": name, "isolation.level": "read_uncommitted"}
@@ -83,31 +124,41 @@ def check(broker, topic, expected):
 def add_options(parser):
     parser.add_size("--rounds", 3, tiny=1)
     parser.add_size("--records", 6_000_000, tiny=5_000)
-    parser.add_size("--warm-up", 1 / 3, tiny=0, help="the share of the records that is not measured")
+    parser.add_size("--warm-up", 1 / 3, tiny=0, help="the share of the count that is not measured")
+    parser.add_argument("--only", choices=["count", "join"], help="measures only this topology")
 
 
-def main(options):
-    require_variables("KAFKA_HOME")
-    results = collections.defaultdict(list)
-    settings = {"martlet.shards": 3, "group.initial.rebalance.delay.ms": 0}
-    with new_folder() as folder, brokers.Martlet(folder, settings) as broker:
-        commands = {
-            "MartletStreams": [compile_swift("streams", product="count", is_tiny=options.tiny)],
-            "Kafka Streams": compile_java("streams/Count.java", folder),
-        }
-        expected = write_events(broker, options.records)
-        for number in range(options.rounds):
-            for title in in_turn(sorted(commands), number):
-                name = f"{title.replace(' ', '')}-{number}"
-                os.sync()
-                results[title].append(run(broker, commands[title], name, options))
-                print(title, results[title][-1])
-                if number == 0:
-                    check(broker, name, expected)
-    print("| | records a second | µs of CPU a record | peak resident memory, MB |\n|---|--:|--:|--:|")
+def print_table(topology: str, results: dict[str, list[Figures]]) -> None:
+    print(f"| {topology} | records a second | µs of CPU a record | peak resident memory, MB |\n|---|--:|--:|--:|")
     for title, rounds in results.items():
         rate, cpu, memory = map(statistics.median, zip(*rounds))
         print(f"| {title} | {rate:,.0f} | {cpu * 1e6:.2f} | {memory / 1e6:.0f} |")
     pairs = list(zip(results["MartletStreams"], results["Kafka Streams"]))
     ratios = [[own[index] / other[index] for own, other in pairs] for index in range(3)]
     print(f"| ratio | {' | '.join(map(summary, ratios))} |")
+
+
+def main(options):
+    require_variables("KAFKA_HOME")
+    settings = {"martlet.shards": 3, "group.initial.rebalance.delay.ms": 0}
+    with new_folder() as folder, brokers.Martlet(folder, settings) as broker:
+        program = compile_swift("streams", product="count", is_tiny=options.tiny)
+        expected = write_events(broker, options.records)
+        write_plans(broker)
+        for topology, run in {"count": run_count, "join": run_join}.items():
+            if options.only not in (None, topology):
+                continue
+            commands = {
+                "MartletStreams": [program, topology],
+                "Kafka Streams": compile_java(f"streams/{topology.title()}.java", folder),
+            }
+            results = collections.defaultdict(list)
+            for number in range(options.rounds):
+                for title in in_turn(sorted(commands), number):
+                    name = f"{title.replace(' ', '')}-{topology}-{number}"
+                    os.sync()
+                    results[title].append(run(broker, commands[title], name, options))
+                    print(title, results[title][-1])
+                    if topology == "count" and number == 0:
+                        check(broker, name, expected)
+            print_table(topology, results)
