@@ -174,7 +174,8 @@ public final class TestDriver {
             input.lag = 0
         }
         let wallTime = try wallClock.eventTime()
-        let time = TaskTime(wallTime: wallTime, present: max(wallTime, try Date().eventTime()))
+        let present = max(wallTime, try Date().eventTime())
+        let time = TaskTime(wallTime: WallTime(timestamp: wallTime), present: WallTime(timestamp: present))
         _ = try await task.process(at: time, limit: .max) { false }
         try commit(task)
     }

@@ -1,4 +1,5 @@
 public import MartletClient
+import MartletClocks
 
 extension RecordStream {
     /// Sends the records through a topic, so that those with the same key meet in one task.
@@ -38,6 +39,6 @@ extension StreamTask {
         let stamp = SenderStamp(
             senderTime: clock.streamTime, partition: Int64(partition), eventTime: eventTime, emissionTime: emissionTime)
         record.headers.append(Header(SenderStamp.headerName, stamp.bytes))
-        if time.isInFuture(eventTime) { record.timestampMs = time.wallTime }
+        if time.isInFuture(eventTime) { record.timestampMs = time.wallTime.timestamp }
     }
 }

@@ -1,4 +1,5 @@
 import MartletClient
+import MartletClocks
 
 /// Decides in which order a task takes the records of some of its inputs, and when it may take them.
 ///
@@ -208,9 +209,9 @@ final class Lane {
             shortOfEndSince = nil
             return nil
         }
-        let start = shortOfEndSince ?? time.wallTime
+        let start = shortOfEndSince ?? time.wallTime.timestamp
         shortOfEndSince = start
-        guard time.wallTime - start > Self.longestWaitForEndMs else { return nil }
+        guard time.wallTime.timestamp - start > Self.longestWaitForEndMs else { return nil }
         rollBack()
         return try nextStep(at: time)
     }

@@ -1,5 +1,6 @@
 import FoundationEssentials
 import MartletClient
+import MartletClocks
 
 /// One partition of a subtopology: its inputs, its stores, and what it has computed since the last commit.
 ///
@@ -34,7 +35,7 @@ final class StreamTask {
     /// What the next transaction has to write.
     private(set) var outputs: RecordList
     private(set) var counts = Counts()
-    private(set) var time = TaskTime(wallTime: 0)
+    private(set) var time = TaskTime(wallTime: WallTime(timestamp: 0))
     /// Of the input record that is being processed.
     private(set) var headers: [Header] = []
     /// The `SenderStamp`'s of that record, or 0.
@@ -110,7 +111,7 @@ final class StreamTask {
     }
 
     func time(by clock: TimerClock, of store: PartitionStore) -> Int64 {
-        clock == .wallClock ? time.wallTime : store.watermark
+        clock == .wallClock ? time.wallTime.timestamp : store.watermark
     }
 
     /// Returns the stream time that a record proves to an operator. One that leaps into the future proves none.
@@ -148,8 +149,9 @@ final class StreamTask {
 
     /// A record that a broker would refuse fails here, where the error policy applies. In the transaction it would stop everything.
     func send(_ record: ProducerRecord) throws(KafkaError) {
-        if let limit = settings.maximumTimeAhead, let timestamp = record.timestampMs, timestamp > time.wallTime,
-            .milliseconds(timestamp - time.wallTime) > limit
+        if let limit = settings.maximumTimeAhead, let timestamp = record.timestampMs,
+            timestamp > time.wallTime.timestamp,
+            .milliseconds(timestamp - time.wallTime.timestamp) > limit
         {
             throw KafkaError(.invalidArgument, "the time of a record for \(record.topic) is too far in the future")
         }
@@ -204,10 +206,10 @@ final class StreamTask {
     }
 
     private func keepHouseIfDue() throws {
-        let due = nextHousekeeping ?? time.wallTime + Self.housekeepingIntervalMs
+        let due = nextHousekeeping ?? time.wallTime.timestamp + Self.housekeepingIntervalMs
         nextHousekeeping = due
-        guard time.wallTime >= due else { return }
-        nextHousekeeping = time.wallTime + Self.housekeepingIntervalMs
+        guard time.wallTime.timestamp >= due else { return }
+        nextHousekeeping = time.wallTime.timestamp + Self.housekeepingIntervalMs
         for index in subtopology.stores { try plan.stores[index].keepHouse?(self) }
     }
 

@@ -1,17 +1,19 @@
-/// The clock's reading while a task processes records, in milliseconds since 1970.
+import MartletClocks
+
+/// The clock's reading while a task processes records.
 struct TaskTime {
     /// How far a producer's clock may be ahead of the application's.
     private static let clockToleranceMs: Int64 = 10_000
 
     /// Timers of the wall clock fire by it.
-    let wallTime: Int64
-    /// The latest event time that is not in the future.
+    let wallTime: WallTime
+    /// The latest event time that is not in the future, in milliseconds since 1970.
     let latestEventTime: Int64
 
     /// - Parameter present: only a `TestDriver` has one that differs from `wallTime`, since its clock starts in 1970.
-    init(wallTime: Int64, present: Int64? = nil) {
+    init(wallTime: WallTime, present: WallTime? = nil) {
         self.wallTime = wallTime
-        latestEventTime = (present ?? wallTime) + Self.clockToleranceMs
+        latestEventTime = (present ?? wallTime).timestamp + Self.clockToleranceMs
     }
 
     func isInFuture(_ eventTime: Int64) -> Bool { eventTime > latestEventTime }

@@ -1,6 +1,5 @@
 import MartletAdmin
 import MartletClient
-import MartletClocks
 import MartletCollections
 
 /// The work of one member of the group: it follows the assignment, feeds the tasks, and commits for all of them together.
@@ -275,7 +274,7 @@ final class WorkerSession {
             input.fetchedOffset = consumer.position(of: input.partition)?.offset ?? input.fetchedOffset
             input.lag = consumer.lag(of: input.partition)
         }
-        let time = TaskTime(wallTime: currentTime().timestamp)
+        let time = TaskTime(wallTime: currentTime())
         return try await task.process(at: time, limit: limit) { [nextCommit] in .now >= nextCommit }
     }
 

@@ -63,7 +63,7 @@ struct StoreSignatureTests {
         let task = try await open(topology)
         let record = try await input.record(key: "ann", value: 1, timestamp: time(61_000))
         task.inputs[0].append(ConsumerRecord(record), size: 1)
-        _ = try await task.process(at: TaskTime(wallTime: 100_000), limit: .max) { false }
+        _ = try await task.process(at: TaskTime(wallTime: WallTime(timestamp: 100_000)), limit: .max) { false }
         for store in task.stores {
             if !isSigned { try store.write(nil, to: store.slot(for: StoreKey.signature)) }
             store.didCommit(lastRecord: nil, startedAt: WallTime(timestamp: 0))

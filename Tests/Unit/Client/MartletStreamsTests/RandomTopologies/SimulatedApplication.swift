@@ -44,7 +44,7 @@ final class SimulatedApplication {
         }
     }
 
-    private static let now: Int64 = 1_000_000_000
+    private static let now = WallTime(timestamp: 1_000_000_000)
 
     private let plan: TopologyPlan
     private let partitionCount: Int
