@@ -21,7 +21,7 @@ from testkit.hostile import MIB, Memory
 from testkit.stalled_clients import fetch_from_start, fill_small_partitions, stalled_peers
 
 TOPIC = "events"
-# A socket takes the first responses. Further requests make the broker keep one.
+# A socket takes the first responses, so only further requests can make a broker keep one.
 REQUESTS_PER_CONSUMER = 8
 
 
