@@ -5,6 +5,7 @@ import MartletMetadata
 import MartletPartitions
 import MartletQuotas
 import MartletRuntime
+import MartletSASL
 
 /// Accepts the connections of all shards, counts them, and refuses those beyond the limits. It works on the first shard.
 package final class ConnectionAcceptor {
@@ -19,6 +20,8 @@ package final class ConnectionAcceptor {
     private static let maximumDelayed = 1_000
     /// How long a candidate may take for its handshake, its login and its first request.
     private static let candidateTimeout = Interval.seconds(10)
+    /// The same where it needs no handshake and no login, and cannot be a broker.
+    private static let plainCandidateTimeout = Interval.seconds(1)
 
     let refusals: RefusedConnectionMonitor
     private unowned let manager: ConnectionManager
@@ -150,7 +153,9 @@ package final class ConnectionAcceptor {
             listener: listener, ordinal: acceptedCount, connectedAt: loop.wallTime,
             seat: .candidate(ordinal: acceptedCount))
         guard let session = manager.adopt(handoff, with: state) else { return }
-        let deadline = loop.schedule(after: Self.candidateTimeout) { session.connection.close(afterFlush: false) }
+        let isPlain = listener.securityProtocol == .plaintext && !isUsedByBrokers(listener)
+        let timeout = isPlain ? Self.plainCandidateTimeout : Self.candidateTimeout
+        let deadline = loop.schedule(after: timeout) { session.connection.close(afterFlush: false) }
         let candidate = Candidate(session: session, refusal: refusal, deadline: deadline)
         reserve.add(candidate, ordinal: state.ordinal, host: handoff.peer.hostText)
     }
