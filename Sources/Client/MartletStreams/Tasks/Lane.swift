@@ -45,6 +45,14 @@ final class Lane {
         var position: LogPosition?
     }
 
+    /// An input is caught up, and yet has not reached its end. Either a transaction is open, or the end has fallen.
+    private struct Shortfall {
+        /// In milliseconds since 1970.
+        let since: Int64
+        /// Tells whether the end has fallen.
+        var check: Barrier?
+    }
+
     /// An end falls in an unclean election, and the former one might never be reached. So a lane asks again after this time.
     private static let longestWaitForEndMs: Int64 = 10_000
 
@@ -55,8 +63,7 @@ final class Lane {
     private var request: Barrier?
     /// The highest time by which a record has come first.
     private var latestRank: Int64 = 0
-    /// Since when an input is caught up, and yet has not reached its end.
-    private var shortOfEndSince: Int64?
+    private var shortfall: Shortfall?
 
     /// - Parameter inputs: all of the task's.
     init(plan: LanePlan, inputs: [TaskInput]) {
@@ -74,7 +81,7 @@ final class Lane {
     func rollBack() {
         state = .idle
         request = nil
-        shortOfEndSince = nil
+        shortfall = nil
     }
 
     /// Returns nil if the lane has to wait. The caller has to make the step before it asks again.
@@ -107,7 +114,7 @@ final class Lane {
                 if let share = shares.first(where: Self.awaitsFetch) {
                     return try wait(for: share.input, toReach: share.end, at: time)
                 }
-                shortOfEndSince = nil
+                shortfall = nil
                 if let step = try nextStepOfBatch(at: time) { return step }
                 for share in shares { try share.input.buffer?.release(upTo: share.position) }
                 state = .idle
@@ -150,7 +157,7 @@ final class Lane {
     }
 
     private func setGoals() {
-        shortOfEndSince = nil
+        shortfall = nil
         for index in shares.indices {
             let input = shares[index].input
             // The goal includes what is not fetched yet, so that one barrier does for a whole backlog.
@@ -166,7 +173,7 @@ final class Lane {
     }
 
     private func awaitTables(isDelayed: Bool) {
-        shortOfEndSince = nil
+        shortfall = nil
         let mustWait = !tables.isEmpty && !PlantedStreamBug.joinDoesNotWaitForTable.isOn
         state = mustWait ? .awaitingTables(requestBarrier(isDelayed: isDelayed)) : .processing
     }
@@ -203,16 +210,27 @@ final class Lane {
         return earliest.step
     }
 
-    /// Returns nil, or the first step of a new batch if the end seems to be out of reach.
+    /// Returns nil, or the first step of a new batch if the end has fallen.
+    ///
+    /// An end that has risen must not replace the former one. If the long transactions of several producers overlap, a reader of
+    /// committed records never reaches a recent end.
     private func wait(for input: TaskInput, toReach end: Int64, at time: TaskTime) throws -> Step? {
         guard input.isCaughtUp, input.fetchedOffset < end else {
-            shortOfEndSince = nil
+            shortfall = nil
             return nil
         }
-        let start = shortOfEndSince ?? time.wallTime.timestamp
-        shortOfEndSince = start
-        guard time.wallTime.timestamp - start > Self.longestWaitForEndMs else { return nil }
-        rollBack()
-        return try nextStep(at: time)
+        if let ends = shortfall?.check?.ends {
+            guard ends[input.source, default: 0] >= end else {
+                rollBack()
+                return try nextStep(at: time)
+            }
+            shortfall = nil
+        }
+        var current = shortfall ?? Shortfall(since: time.wallTime.timestamp)
+        if current.check == nil, time.wallTime.timestamp - current.since > Self.longestWaitForEndMs {
+            current.check = requestBarrier(isDelayed: false)
+        }
+        shortfall = current
+        return nil
     }
 }
