@@ -40,6 +40,13 @@ package struct TextTable {
 
     /// - Returns: the lines, and the headings of the columns that are left out.
     package func layout(width: Int) -> (lines: [String], hidden: [String]) {
+        var table = self
+        // Only a terminal has a width. It shows control characters escaped, so they are measured in that form.
+        if width < .max { table.rows = rows.map { $0.map(\.printable) } }
+        return table.arrange(width: width)
+    }
+
+    private func arrange(width: Int) -> (lines: [String], hidden: [String]) {
         if overflow == .lastColumnBelow, width < .max, layout(width: .max).lines.contains(where: { $0.count > width }) {
             return layoutWithLastColumnBelow(width: width)
         }

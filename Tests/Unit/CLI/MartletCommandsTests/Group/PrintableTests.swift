@@ -14,4 +14,11 @@ struct PrintableTests {
     @Test func aNameOnOneLineKeepsItsOtherCharacters() {
         #expect("a\r\nb\tc\u{1b}".onOneLine == #"a\u000d\u000ab\u0009c"# + "\u{1b}")
     }
+
+    @Test func aTableOnATerminalIsAlignedWithItsEscapes() {
+        var table = TextTable(["group", "lag"])
+        table.append(["a\u{1b}", "3"])
+        #expect(table.layout(width: 80).lines == ["group    lag", #"a\u001b  3"#])
+        #expect(table.text == "group  lag\na\u{1b}     3\n")
+    }
 }
