@@ -44,6 +44,8 @@ public final class DiskProgress: Sendable {
         var stall = min(probeAge, now - time(of: lastSync))
         // One sync may have to store the whole backlog.
         if isSaturated(at: now - stall) { stall = stall - DiskBacklog.period }
+        // The gate closes at twice the limit, and the requests that have passed it come on top.
+        if isOverrun { stall = stall - DiskBacklog.period * 2 }
         return max(stall, now - time(of: overdueSince) - DiskProgress.longestOverdue, .zero)
     }
 

@@ -83,6 +83,16 @@ import Testing
         #expect(progress.stall(probeAge: .seconds(19), at: time(20_000)) == .milliseconds(9_500))
     }
 
+    @Test func anOverrunDiskHasTimeForItsWholeBacklog() {
+        let progress = DiskProgress()
+        progress.noteSaturation(at: time(10_000))
+        progress.setOverrun(true)
+        #expect(progress.stall(probeAge: .seconds(3), at: time(13_000)) == .zero)
+        #expect(progress.stall(probeAge: .seconds(5), at: time(15_000)) == .seconds(2))
+        progress.setOverrun(false)
+        #expect(progress.stall(probeAge: .seconds(3), at: time(13_000)) == .seconds(2))
+    }
+
     @Test func workThatNeverEndsIsAStallAlthoughProbesDo() {
         let progress = DiskProgress()
         progress.noteOverdueWork(since: time(0))
