@@ -19,6 +19,8 @@ enum StoreKey {
         case waitingRecord = 7
         /// The last record that a `ReorderBuffer` has read. Nothing follows.
         case lastRead = 8
+        /// An `UnfinishedRecord`. The name of its topic follows.
+        case unfinishedRecord = 9
     }
 
     static let streamTime = [Kind.streamTime.rawValue]
@@ -42,6 +44,8 @@ enum StoreKey {
     static func waitingRecord(sender: Int64, offset: Int64) -> [UInt8] {
         make(.waitingRecord, first: sender, second: offset, key: [])
     }
+
+    static func unfinishedRecord(topic: String) -> [UInt8] { make(.unfinishedRecord, key: Array(topic.utf8)) }
 
     static func hasApplicationKey(_ bytes: [UInt8]) -> Bool {
         [.plain, .window, .windowRecord, .page].contains(bytes.first.flatMap(Kind.init))

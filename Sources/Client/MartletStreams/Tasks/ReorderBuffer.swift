@@ -53,8 +53,10 @@ final class ReorderBuffer {
     func add(_ record: ConsumerRecord, isInFuture: Bool) throws {
         var headers = record.headers
         let stamp = try SenderStamp(takingFrom: &headers)
-        // A record of an earlier version has no stamp, and is sorted by its own time.
-        let time = stamp?.senderTime ?? (isInFuture ? 0 : record.timestampMs)
+        // A record of an earlier version has no stamp, and no record behind it may overtake it. So the watermark is the highest
+        // time of such records, and nothing is sorted before that.
+        if stamp == nil, !isInFuture { store.advanceStreamTime(to: record.timestampMs) }
+        let time = max(stamp?.senderTime ?? 0, store.watermark)
         var bytes =
             (stamp ?? SenderStamp(senderTime: 0, partition: 0, eventTime: record.timestampMs, emissionTime: 0)).bytes
         bytes.append(integer: record.offset)

@@ -32,6 +32,7 @@ final class StreamTask {
     /// Each comes after those that it waits for.
     let lanes: [Lane]
     let stores: [PartitionStore]
+    let signatures: [SignatureKeeper]
     /// What the next transaction has to write.
     private(set) var outputs: RecordList
     private(set) var counts = Counts()
@@ -52,7 +53,6 @@ final class StreamTask {
     /// By their index in the plan. It is nil for those of other subtopologies.
     private let storesByIndex: [PartitionStore?]
     private let storesWithDueEntries: [Int]
-    private let signatures: [SignatureKeeper]
     private var outputCountAtSavepoint = 0
     /// The stores for which the present step is late.
     private var lateness: [(store: String, eventTime: Int64)] = []
@@ -175,16 +175,20 @@ final class StreamTask {
         self.time = time
         try keepHouseIfDue()
         var isDone = false
+        // Its first record is processed, and stays there until the entries that it has made due are handled.
+        var current: TaskInput?
         repeat {
             if let (slot, index) = try takeDueSlot() {
                 try await processDue(slot, inStore: index)
                 continue
             }
+            current.take()?.removeFirst()
             switch try nextStep() {
             case .process(let input):
                 guard let record = input.first else { break }
+                current = input
+                if input.mayBeUnfinished, try wasProcessed(record, of: input) { break }
                 try await process(record, stamp: nil, from: input.source)
-                input.removeFirst()
             case .buffer(let input):
                 try moveIntoBuffer(from: input)
             case .release(let input):
@@ -194,6 +198,7 @@ final class StreamTask {
                 isDone = true
             }
         } while !isDone && uncommittedBytes < limit && !isTimeOver()
+        if let current { try finishOrHoldFirstRecord(of: current) }
         for signature in signatures { try await signature.update() }
         return isDone
     }
@@ -201,6 +206,29 @@ final class StreamTask {
     private func nextStep() throws -> Lane.Step? {
         for lane in lanes {
             if let step = try lane.nextStep(at: time) { return step }
+        }
+        return nil
+    }
+
+    private func wasProcessed(_ record: ConsumerRecord, of input: TaskInput) throws -> Bool {
+        input.mayBeUnfinished = false
+        return try UnfinishedRecord(record).remove(from: storesWithDueEntries.map(store))
+    }
+
+    /// A record from a buffer needs no such care. Its lane moves the offset only when it is asked for a step, after the due entries.
+    private func finishOrHoldFirstRecord(of input: TaskInput) throws {
+        guard let record = input.first, let store = try storeWithDueResults(),
+            !PlantedStreamBug.offsetPassesDueResults.isOn
+        else { return input.removeFirst() }
+        try UnfinishedRecord(record).write(to: store)
+        input.mayBeUnfinished = true
+    }
+
+    private func storeWithDueResults() throws -> PartitionStore? {
+        for index in storesWithDueEntries
+        where plan.stores[index].clock == .eventTime && plan.stores[index].hasDueResults() {
+            let store = store(index)
+            if let dueTime = try store.earliestDueTime(), dueTime <= store.watermark { return store }
         }
         return nil
     }

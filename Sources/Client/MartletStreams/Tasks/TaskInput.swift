@@ -12,6 +12,8 @@ final class TaskInput {
     var fetchedOffset: Int64 = 0
     /// How many more offsets the last fetch has seen; nil before the first one.
     var lag: Int64?
+    /// Whether the first record may be an `UnfinishedRecord`. It saves the others a lookup.
+    var mayBeUnfinished = true
     /// The memory of the fetched records, in bytes.
     private(set) var size = 0
     /// Of the last record that was appended.
@@ -47,6 +49,7 @@ final class TaskInput {
         buffer?.forgetPositions()
         fetchedOffset = 0
         lag = nil
+        mayBeUnfinished = true
         size = 0
         lastOffset = nil
         records = Deque()

@@ -5,6 +5,7 @@ enum PlantedStreamBug: CaseIterable, Sendable {
     case joinSeesLatestValue
     case joinDoesNotWaitForTable
     case windowIgnoresSenderTime
+    case offsetPassesDueResults
     case windowReopensAfterRestart
 
     #if PLANTED_STREAM_BUGS

@@ -26,6 +26,9 @@ struct RandomTopologyTests {
             let records = try await input.producerRecords()
             let application = try SimulatedApplication(recipe, seed: generator.next())
             var outcomes = [(isLive ? "live" : "a backlog", try await application.run(records, isLive: isLive))]
+            if application.hasResultsBehindOffsets {
+                return Difference(description: "seed \(seed), \(recipe): results were committed after their offsets")
+            }
             if isLive { outcomes.append(("the driver", try await drive(recipe, with: records))) }
             let expected = PlainComputation.outcome(of: recipe, for: input)
             if let (mode, outcome) = outcomes.first(where: { $0.1 != expected }) {

@@ -46,6 +46,9 @@ final class SimulatedApplication {
 
     private static let now = WallTime(timestamp: 1_000_000_000)
 
+    /// Whether a task has written something after it had committed all of its input. Barriers rely on the opposite.
+    private(set) var hasResultsBehindOffsets = false
+
     private let plan: TopologyPlan
     private let partitionCount: Int
     private var generator: SeededGenerator
@@ -72,25 +75,15 @@ final class SimulatedApplication {
         for _ in 0..<100_000 {
             while !isLive || chance(1, in: 8), let record = unwritten.popFirst() { append(record) }
             if let instance = turns.randomElement(using: &generator) { try await takeTurn(of: instance) }
-            guard unwritten.isEmpty, plan.sources.indices.allSatisfy({ areCommitted(ends(ofSource: $0)) }),
-                // A commit may have come between the last record and the windows that it closes.
-                try await haveAllFinished()
-            else { continue }
+            guard unwritten.isEmpty, plan.sources.indices.allSatisfy({ areCommitted(ends(ofSource: $0)) }) else {
+                continue
+            }
             return Outcome(outputs: records(of: Recipe.output.name), late: records(of: plan.lateTopic))
         }
         throw Stall()
     }
 
     private func chance(_ count: Int, in total: Int) -> Bool { Int.random(in: 0..<total, using: &generator) < count }
-
-    private func haveAllFinished() async throws -> Bool {
-        for instance in turns {
-            guard let task = instance.task else { return false }
-            _ = try await task.process(at: TaskTime(wallTime: Self.now), limit: .max) { false }
-            try commit(task)
-        }
-        return plan.sources.indices.allSatisfy { areCommitted(ends(ofSource: $0)) }
-    }
 
     // MARK: The brokers
 
@@ -123,7 +116,9 @@ final class SimulatedApplication {
     private func takeTurn(of instance: Instance) async throws {
         guard let task = instance.task else { return try await start(instance) }
         for input in task.inputs where chance(1, in: 2) { fetch(input) }
-        var steps = Int.random(in: 0..<30, using: &generator)
+        // A short turn often ends between a record and the windows that it closes.
+        let longestTurn = chance(1, in: 3) ? 2 : 30
+        var steps = Int.random(in: 0..<longestTurn, using: &generator)
         _ = try await task.process(at: TaskTime(wallTime: Self.now), limit: .max) {
             steps -= 1
             return steps < 0
@@ -200,6 +195,8 @@ final class SimulatedApplication {
     }
 
     private func commit(_ task: StreamTask) throws {
+        let wasFinished = task.inputs.allSatisfy { committed[$0.partition, default: 0] >= logs[$0.partition]?.end ?? 0 }
+        if wasFinished, !task.outputs.records.isEmpty { hasResultsBehindOffsets = true }
         for target in Set(task.outputs.records.map(append)) { logs[target]?.end += 1 }
         task.clearOutputs()
         for store in task.stores {
