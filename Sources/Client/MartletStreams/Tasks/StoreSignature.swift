@@ -50,9 +50,13 @@ final class SignatureKeeper {
     /// So many keys are checked beside the sample. A change may affect only some, such as those with an optional field.
     private static let checkedKeys = 200
 
+    /// Whether `verify` has found neither a signature nor a key, so that only other partitions can show a change.
+    private(set) var isBlank = false
+
     private let name: String
     private let meaning: StoreMeaning
     private let shape: String
+    private let partitionCount: Int
     private let store: PartitionStore
     /// A key of a store that has no signature yet.
     private var unsignedKey: [UInt8]?
@@ -61,7 +65,13 @@ final class SignatureKeeper {
         self.name = name
         self.meaning = meaning
         shape = "\(meaning.shape) in \(partitionCount) partitions"
+        self.partitionCount = partitionCount
         self.store = store
+    }
+
+    /// Those of the store's changelog, without this one.
+    var otherPartitions: [TopicPartition] {
+        (0..<partitionCount).map { TopicPartition(store.partition.topic, $0) }.filter { $0 != store.partition }
     }
 
     /// Call it after the restoration.
@@ -70,14 +80,23 @@ final class SignatureKeeper {
     func verify() async throws {
         guard let entry = try store.committedEntry(for: StoreKey.signature) else {
             unsignedKey = try await verifyEntries(limit: .max)
+            isBlank = unsignedKey == nil
             return
         }
         let signature = try StoreSignature(entry: entry)
-        guard signature.shape == shape else { throw refusal("has \(signature.shape), but now it would have \(shape)") }
+        try await verify(signature)
         let key = try StoreKey.parse(signature.sample).key
-        guard try await reading(of: key) == signature.reading else { throw changedKeys }
         // A table never decodes its keys, so its serde may be unable to.
         if signature.reading.bytes == key { _ = try await verifyEntries(limit: Self.checkedKeys) }
+    }
+
+    /// - Parameter signature: that of any partition of the store.
+    /// - Throws: `incompatibleTopic` if it has another meaning.
+    func verify(_ signature: StoreSignature) async throws {
+        guard signature.shape == shape else { throw refusal("has \(signature.shape), but now it would have \(shape)") }
+        guard try await reading(of: StoreKey.parse(signature.sample).key) == signature.reading else {
+            throw changedKeys
+        }
     }
 
     /// Writes the signature if the store has none, or if its sample is deleted. Call it before a commit.

@@ -54,6 +54,7 @@ final class AssignedTask {
                 do {
                     for store in task.stores { try await restore(store, client: worker.client, cacheBytes: cacheBytes) }
                     try await task.verifyStores()
+                    try await task.verifyBlankStores(client: worker.client)
                     state = .restored
                 } catch let error as KafkaError where error.code == .offsetOutOfRange {
                     state = .failed(StreamsError(.changelogTruncated, error.message))

@@ -1,5 +1,7 @@
+import MartletAdmin
 import MartletClient
 import MartletClocks
+import MartletTesting
 import Testing
 
 @testable import MartletStreams
@@ -59,8 +61,8 @@ struct StoreSignatureTests {
     }
 
     /// - Parameter isSigned: false for the state of an earlier version.
-    private func write(_ topology: Topology, isSigned: Bool = true) async throws {
-        let task = try await open(topology)
+    private func write(_ topology: Topology, isSigned: Bool = true, partitionCount: Int = 1) async throws {
+        let task = try await open(topology, partitionCount: partitionCount)
         let record = try await input.record(key: "ann", value: 1, timestamp: time(61_000))
         task.inputs[0].append(ConsumerRecord(record), size: 1)
         _ = try await task.process(at: TaskTime(wallTime: WallTime(timestamp: 100_000)), limit: .max) { false }
@@ -111,6 +113,28 @@ struct StoreSignatureTests {
         try await write(counting(key: irreversible))
         try await open(counting(key: irreversible))
         await expectRefusal(of: counting(key: .string))
+    }
+
+    /// The task has partition 0, which is blank, and only partition 1 has state.
+    @Test(.timeLimit(.minutes(3))) func aBlankPartitionHasToFitTheOthers() async throws {
+        try await write(windows(), partitionCount: 2)
+        let signed = try await open(windows(), partitionCount: 2).stores[0]
+        let signature = try #require(try signed.committedEntry(for: StoreKey.signature))
+        let broker = try TestBroker()
+        defer { broker.stop() }
+        try await KafkaClient.withClient(broker.clientConfiguration) { client in
+            @Sendable func verify(_ topology: Topology) async throws {
+                let blank = try await StoreSignatureTests().open(topology, partitionCount: 2)
+                try await blank.verifyBlankStores(client: client)
+            }
+            try await client.admin.createTopic("s", partitions: 2)
+            try await verify(windows(size: 300))
+            try await client.producer.send(
+                ProducerRecord(topic: "s", key: StoreKey.signature, value: signature.changelogValue, partition: 1))
+            try await verify(windows())
+            let error = await #expect(throws: StreamsError.self) { try await verify(windows(size: 300)) }
+            #expect(error?.description.contains("store s has windows of 60000 ms") == true)
+        }
     }
 
     /// An earlier version has written the elements of a set in any order.
