@@ -12,8 +12,9 @@ final class TableHistory {
     /// How far one join has come.
     private struct Progress {
         var time: Int64 = 0
-        /// Whether it has had a record since the last housekeeping.
-        var isActive = false
+        /// Whether it has had a record since the last housekeeping. A new join counts as active, since its first
+        /// housekeeping may come at once.
+        var isActive = true
 
         init(entry: Entry?) throws(StreamsError) {
             guard let entry else { return }

@@ -233,11 +233,15 @@ final class StreamTask {
         return nil
     }
 
+    /// It is due on the hour, so that restarts do not put it off.
     private func keepHouseIfDue() throws {
-        let due = nextHousekeeping ?? time.wallTime.timestamp + Self.housekeepingIntervalMs
+        let interval = Self.housekeepingIntervalMs
+        let now = time.wallTime.timestamp
+        let due = nextHousekeeping ?? (now / interval + 1) * interval
         nextHousekeeping = due
-        guard time.wallTime.timestamp >= due else { return }
-        nextHousekeeping = time.wallTime.timestamp + Self.housekeepingIntervalMs
+        guard now >= due else { return }
+        // One that comes late must not be followed by the next at once.
+        nextHousekeeping = (now + interval * 3 / 2) / interval * interval
         for index in subtopology.stores { try plan.stores[index].keepHouse?(self) }
     }
 

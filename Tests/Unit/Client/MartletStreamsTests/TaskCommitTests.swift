@@ -88,6 +88,30 @@ struct TaskCommitTests {
         #expect(task.inputs[0].processedOffset == 5)
     }
 
+    /// The task runs for two seconds around each full hour.
+    @Test func aHistoryExpiresBesideAQuietStreamInSpiteOfRestarts() async throws {
+        let rows = Topic("rows", key: .string, value: .int64)
+        let store = Store("s", history: .milliseconds(100), key: .string, value: .int64)
+        let topology = Topology { builder in
+            let table = builder.table(from: rows, in: store)
+            builder.stream(from: input).leftJoin(table) { value, _ in value }.write(to: output)
+        }
+        let row = try await rows.record(key: "a", value: 1, timestamp: time(1_000))
+        var watermarks: [Int64] = []
+        for hour in [1, 2] as [Int64] {
+            let task = try open(topology)
+            if hour == 1 { fetch([row], from: 0, into: task) }
+            for input in task.inputs { input.lag = 0 }
+            for second in [hour * 3_600 - 1, hour * 3_600 + 1] {
+                let clock = TaskTime(wallTime: WallTime(timestamp: second * 1_000))
+                _ = try await task.process(at: clock, limit: .max) { false }
+            }
+            _ = try await commit(task)
+            watermarks.append(task.stores[0].watermark)
+        }
+        #expect(watermarks == [-1, 900])
+    }
+
     /// An earlier version has written the first three records.
     @Test func noRecordOvertakesARepartitionedOneWithoutAStamp() async throws {
         let topology = Topology {
