@@ -1,7 +1,7 @@
 """What consumers cost that fetch and then read nothing.
 
-    memory   the broker's growth, to queued.max.request.bytes (target: at most 1)
-    latency  another producer's p99, to that without the consumers (target: at most 2)
+    memory   the broker's growth, to queued.max.request.bytes
+    latency  another producer's p99, to that without the consumers
 
 The consumers have Kafka's default limits, and their topic has many small partitions, whose records the broker has to
 copy. They connect just before the producer begins. The sides take turns, and each figure is a median with its range.

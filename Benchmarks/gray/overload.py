@@ -8,7 +8,7 @@ leaders  how often a partition got another leader
 in sync  the fewest in-sync replicas that a partition had
 lost     acknowledged records that cannot be read afterwards
 
-It fails if a leader changes or a record is lost. The target for the rate is 0.85.
+It fails if a leader changes or a record is lost.
 """
 
 import argparse

@@ -22,7 +22,6 @@ from benchkit.servers import KAFKA_HEAP, create_topics, new_folder
 from benchkit.usage import cpu_seconds
 from producers import keyed_report
 from testkit import brokers
-from testkit.cli import martlet
 from testkit.paths import ROOT
 
 PARTITIONS = [1, 16, 256, 2048]
@@ -205,11 +204,7 @@ def main(options):
                 for name in in_turn(servers, number):
                     results[load][name].append(measure(clients, servers[name], load, options.seconds))
             print(f"round {number + 1} of {options.rounds}", file=sys.stderr, flush=True)
-    # The text goes into a page for users, so it leaves out the commit that follows the version.
-    version = " ".join(martlet("--version", status=0).stdout.split()[:2])
-    text = keyed_report.table(results) + keyed_report.conditions(
-        version, brokers.KAFKA_HOME, options.rounds, options.seconds
-    )
+    text = keyed_report.table(results) + keyed_report.conditions(brokers.KAFKA_HOME, options.rounds, options.seconds)
     print(text)
     if options.publish:
         keyed_report.publish(text, results, ROOT / "docs/start")

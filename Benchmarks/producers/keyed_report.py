@@ -1,6 +1,5 @@
 """The table and the plots of keyed.py. Results are: load → broker → for each round, figure → value."""
 
-import datetime
 import os
 import pathlib
 import re
@@ -46,11 +45,10 @@ def table(results):
     return "\n".join(lines) + "\n"
 
 
-def conditions(version, kafka_home, rounds, seconds):
+def conditions(kafka_home, rounds, seconds):
     kafka = next(pathlib.Path(kafka_home).glob("libs/kafka-clients-*.jar")).stem.removeprefix("kafka-clients-")
     return (
-        f"\nMedians of {rounds} rounds of {seconds:g} s on {datetime.date.today()}: "
-        f"{version} beside Apache Kafka {kafka}. "
+        f"\nMedians of {rounds} rounds of {seconds:g} s, beside Apache Kafka {kafka}. "
         f"Brokers and clients share {os.cpu_count()} cores.\n"
     )
 

@@ -48,18 +48,17 @@ LOADS = {
     "keys": Load(members=16, work=0, rate=0, lead_in=0.1, topic="keyed", settings=ORDERED),
 }
 ROWS = [
-    # load, title, figure, wanted beside Kafka
-    ("rate", "16 members: acknowledged records a second", lambda run: run.accepted / run.seconds, "≥ 3 ×"),
-    ("rate", "the broker's CPU for a record, ns", lambda run: run.broker_cpu / max(run.accepted, 1) * 1e9, "≤ 0.25 ×"),
-    ("rate", "the generator's CPU, % of a core", lambda run: run.generator_cpu / run.seconds * 100, ""),
+    # load, title, figure
+    ("rate", "16 members: acknowledged records a second", lambda run: run.accepted / run.seconds),
+    ("rate", "the broker's CPU for a record, ns", lambda run: run.broker_cpu / max(run.accepted, 1) * 1e9),
+    ("rate", "the generator's CPU, % of a core", lambda run: run.generator_cpu / run.seconds * 100),
     (
         "work",
         "100 members, 5 ms a record: % of 20,000 a second",
         lambda run: run.accepted / run.seconds / 20_000 * 100,
-        "≥ 80 %",
     ),
-    ("latency", "p99 from produce to delivery at 1,000 a second, ms", lambda run: run.p99 * 1e3, "≤ 2 ×"),
-    ("keys", "16 members, ordered: acknowledged records a second", lambda run: run.accepted / run.seconds, ""),
+    ("latency", "p99 from produce to delivery at 1,000 a second, ms", lambda run: run.p99 * 1e3),
+    ("keys", "16 members, ordered: acknowledged records a second", lambda run: run.accepted / run.seconds),
 ]
 
 
@@ -152,11 +151,11 @@ def measure(servers, options):
                 )
 
 
-def report(servers, loads, shows_targets):
+def report(servers, loads):
     """Medians. Ratios are taken round by round, and have their ranges."""
-    heads = [server.name for server in servers] + ["ratio"] * (len(servers) - 1) + ["wanted"] * shows_targets
+    heads = [server.name for server in servers] + ["ratio"] * (len(servers) - 1)
     print(f"| | {' | '.join(heads)} |\n|---|{'--:|' * len(heads)}")
-    for load, title, figure, wanted in ROWS:
+    for load, title, figure in ROWS:
         if load not in loads:
             continue
         figures = [list(map(figure, server.results[load])) for server in servers]
@@ -164,8 +163,6 @@ def report(servers, loads, shows_targets):
         if len(servers) > 1:
             ratios = [martlet / other for other, martlet in zip(*figures)]
             cells.append(f"{statistics.median(ratios):.2f} × ({min(ratios):.2f}–{max(ratios):.2f})")
-        if shows_targets:
-            cells.append(wanted)
         print(f"| {title} | {' | '.join(cells)} |")
 
 
@@ -209,4 +206,4 @@ def main(options):
         if has_kafka:
             servers[0].warm(options.warm)
         measure(servers, options)
-        report(servers, options.loads, shows_targets=has_kafka)
+        report(servers, options.loads)

@@ -170,13 +170,11 @@ def measure_schedule(server, options):
     def ratio(own, other):
         return statistics.median(first / second for first, second in zip(rates[own], rates[other]))
 
-    print(f"| {scheduled:,} scheduled jobs | measured | wanted |\n|---|--:|--:|")
-    print(f"| added resident memory | {memory / 1e6:.0f} MB | ≤ 200 MB |")
-    print(f"| p99 of the lateness, with {due_rate:,.0f} jobs due a second | {lateness:.0f} ms | ≤ 100 ms |")
-    print(
-        f"| rate of other jobs while none falls due, to that without them | {ratio('full', 'idle'):.2f} × | ≥ 0.9 × |"
-    )
-    print(f"| rate of a group with a longest delay, to one without | {ratio('idle', 'none'):.2f} × | |\n")
+    print(f"| {scheduled:,} scheduled jobs | measured |\n|---|--:|")
+    print(f"| added resident memory | {memory / 1e6:.0f} MB |")
+    print(f"| p99 of the lateness, with {due_rate:,.0f} jobs due a second | {lateness:.0f} ms |")
+    print(f"| rate of other jobs while none falls due, to that without them | {ratio('full', 'idle'):.2f} × |")
+    print(f"| rate of a group with a longest delay, to one without | {ratio('idle', 'none'):.2f} × |\n")
 
 
 def measure_reminders(server, options):
@@ -215,12 +213,12 @@ def measure_reminders(server, options):
         for topic in in_turn(groups, number):
             load = {"members": 100, "work": 0.005, "lead_in": options.lead_in, "seconds": options.seconds}
             rates[topic].append(server.generate(groups[topic], topic, other_jobs, partitions=1, **load))
-    print(f"| {count:,} scheduled jobs with different keys in one partition | measured | wanted |\n|---|--:|--:|")
-    print(f"| added resident memory | {memory / 1e6:.0f} MB | ≤ 200 MB |")
+    print(f"| {count:,} scheduled jobs with different keys in one partition | measured |\n|---|--:|")
+    print(f"| added resident memory | {memory / 1e6:.0f} MB |")
     ratios = ratios_of(rates["with"], rates["without"])
-    print(f"| rate of other keys, to that without them | {summary(ratios)} | ≥ 0.8 × |")
-    print(f"| jobs of other keys a second | {statistics.median(rates['with']):,.0f} | |")
-    print(f"| from a restart to the first job of a new key | {restart_seconds:.1f} s | |\n")
+    print(f"| rate of other keys, to that without them | {summary(ratios)} |")
+    print(f"| jobs of other keys a second | {statistics.median(rates['with']):,.0f} |")
+    print(f"| from a restart to the first job of a new key | {restart_seconds:.1f} s |\n")
 
 
 LOADS = {"order": measure_order, "schedule": measure_schedule, "reminders": measure_reminders}

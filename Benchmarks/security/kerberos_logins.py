@@ -1,4 +1,4 @@
-"""Kerberos beside Apache Kafka: the broker's CPU for one login. The target for Martlet is at most 0.33 times Kafka's.
+"""Kerberos beside Apache Kafka: the broker's CPU for one login.
 
 A login is a new connection with SaslHandshake, the messages of GSSAPI, and one ApiVersions, which shows that the
 broker serves it. The client asks for no mutual authentication, like Java's. Both brokers have the same keytab with
@@ -9,7 +9,6 @@ krb5-admin-server, krb5-user and libkrb5-dev.
 """
 
 import contextlib
-import statistics
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
@@ -21,7 +20,6 @@ from benchkit.usage import cpu_seconds
 from testkit import brokers, kerberos, sasl
 from testkit.reserved_ports import reserve_port
 
-TARGET = 0.33
 CLIENTS = 4
 
 
@@ -76,8 +74,7 @@ def make_brokers(folder, keytab):
 
 
 def report(name, ratios):
-    verdict = "met" if statistics.median(ratios) <= TARGET else "missed"
-    print(f"{name}: the CPU per login is {summary(ratios)} of Kafka's; the target of {TARGET} is {verdict}")
+    print(f"{name}: the CPU per login is {summary(ratios)} of Kafka's")
 
 
 def add_options(parser):

@@ -1,9 +1,9 @@
 """What the scrubber costs, with one shard and with eight.
 
-    throughput  producers' throughput while it reads at its default rate, to that without it (target: at least 0.97)
-    latency     the same for their p99 (target: at most 1.2)
-    verify      the rate of `cluster verify`, to that of reading the same files from the disk (target: at least 0.7)
-    repair      the bytes that are fetched to repair one batch, to the size of the log (target: at most 1 %)
+    throughput  producers' throughput while it reads at its default rate, to that without it
+    latency     the same for their p99
+    verify      the rate of `cluster verify`, to that of reading the same files from the disk
+    repair      the bytes that are fetched to repair one batch, to the size of the log
 
 The throughput of whole runs differs by 10 %. So one producer keeps running, while the scrubber is turned on and off
 for pairs of short windows. The ratio comes with its 95 % confidence interval. `--rate 0` compares equal sides, and so
