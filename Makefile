@@ -219,7 +219,7 @@ damage: test-tools ## Damage stored files at every byte and bit; the normal test
 simulate: build-simulators ## Run whole brokers and their clients in the simulator, with 1,000 seeds (SEEDS, SEED: others; MODEL: another model)
 	SWIFT_DETERMINISTIC_HASHING=1 .build/planted/release/Simulate $(or $(MODEL),broker) $(or $(SEED),1) $(or $(SEEDS),1000)
 
-campaign: build-simulators ## Simulate HOURS (10) of MODEL (cluster), after its last seed in Tools/Simulate/CAMPAIGNS.md, and add a row there
+campaign: build-simulators ## Simulate HOURS (10) of MODEL (cluster), after its last seed in Tools/Simulate/CAMPAIGNS.md, and update its row there
 	python3 Tools/Simulate/campaign.py .build/planted/release/Simulate Tools/Simulate/CAMPAIGNS.md $(or $(MODEL),cluster) $(or $(HOURS),10)
 
 planted: build-simulators ## Plant one bug after the other, and show which seed of the simulation finds it (BUG: only this one, or those of this model)

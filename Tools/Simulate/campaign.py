@@ -1,14 +1,12 @@
 #!/usr/bin/env python3
-"""Goes on with the simulation of a model where its last campaign has ended, and adds a row to the table that ends a
-file.
+"""Goes on with the simulation of a model where its last campaign has ended, and updates its row in a file's table.
 
-    campaign.py SIMULATE TABLE MODEL HOURS
+    campaign.py SIMULATE PAGE MODEL HOURS
 
 HOURS are those of the simulation's clock. There is a process for each processor. A seed that fails ends the campaign.
-The row has the clean seeds before its block, so the next campaign tries that seed again.
+The row counts the clean seeds before its block, so the next campaign tries that seed again.
 """
 
-import datetime
 import os
 import pathlib
 import re
@@ -17,6 +15,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 BLOCK = 8
+HEADER = "| model | seeds from 1 to | simulated hours |\n|---|--:|--:|\n"
 
 
 def run(simulate, model, first):
@@ -34,13 +33,25 @@ def run(simulate, model, first):
     return int(re.search(r"(\d+) s simulated", done.stdout)[1])
 
 
+def read_totals(page):
+    """For each model in the table, its last seed and its simulated hours."""
+    rows = re.findall(r"^\| (\w+) \| (\d+) \| ([\d.]+) \|$", page.read_text(), re.MULTILINE)
+    return {model: (int(last), float(hours)) for model, last, hours in rows}
+
+
+def write_total(page, model, last, hours):
+    """Replaces or adds the model's row. The page is read anew, since another model's campaign may have changed it."""
+    totals = read_totals(page) | {model: (last, hours)}
+    rows = "".join(f"| {name} | {seed} | {total:.1f} |\n" for name, (seed, total) in sorted(totals.items()))
+    before, table_and_rest = page.read_text().split(HEADER)
+    rest = re.sub(r"\A(\|.*\n)*", "", table_and_rest)
+    page.write_text(before + HEADER + rows + rest)
+
+
 def main():
-    simulate, table, model, wanted = sys.argv[1], pathlib.Path(sys.argv[2]), sys.argv[3], 3600 * float(sys.argv[4])
-    rows = re.findall(rf"^\| [\d-]+ \| \S+ \| {model} \| \d+ \| (\d+) \| ([\d.]+) \|$", table.read_text(), re.MULTILINE)
-    first = int(rows[-1][0]) + 1 if rows else 1
-    commit = subprocess.run(
-        ["git", "describe", "--always", "--dirty", "--exclude=*"], text=True, capture_output=True
-    ).stdout.strip()
+    simulate, page, model, wanted = sys.argv[1], pathlib.Path(sys.argv[2]), sys.argv[3], 3600 * float(sys.argv[4])
+    earlier_seeds, earlier_hours = read_totals(page).get(model, (0, 0.0))
+    first = earlier_seeds + 1
     processors = len(os.sched_getaffinity(0))
     blocks, clean = [], []
     with ThreadPoolExecutor(processors) as pool:
@@ -53,12 +64,9 @@ def main():
             clean.append(seconds)
     last, hours = first + len(clean) * BLOCK - 1, sum(clean) / 3600
     if clean:
-        with table.open("a") as file:
-            file.write(f"| {datetime.date.today()} | {commit} | {model} | {first} | {last} | {hours:.1f} |\n")
-        print(
-            f"seeds {first} to {last} are clean: {hours:.1f} simulated hours, "
-            f"{hours + sum(float(row[1]) for row in rows):.1f} in all"
-        )
+        total_hours = earlier_hours + hours
+        print(f"seeds {first} to {last} are clean: {hours:.1f} simulated hours, {total_hours:.1f} in all")
+        write_total(page, model, last, total_hours)
     sys.exit(len(clean) < len(blocks))
 
 
