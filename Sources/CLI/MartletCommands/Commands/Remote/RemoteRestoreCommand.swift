@@ -66,10 +66,12 @@ struct RemoteRestoreCommand: ParsableCommand {
         let terminal = Terminal.current()
         let configuration = try BrokerConfiguration(try broker.configurationInput())
         let target = try target(of: configuration)
-        let now: WallTime = try runEventLoop { eventLoop, finish in finish(.success(eventLoop.wallTime)) }
+        let now = WallTime.current()
         let selection = try pointOptions.selection(now: now)
         let newBroker = StoppedBroker(configuration, fileSystem: RealFileSystem())
-        try waitForOutcome(of: newBroker.checkRestoreTarget)
+        try runEventLoop { eventLoop, finish in
+            newBroker.checkRestoreTarget(on: eventLoop) { finish(Result(failure: $0)) }
+        }
 
         let session = try BucketSession(options, defaults: S3Options(configuration.settings))
         let store = try session.chooseStore().id
@@ -105,7 +107,9 @@ struct RemoteRestoreCommand: ParsableCommand {
         }
         let newStore = image.remote.store.map { "\($0.id)" } ?? ""
         do {
-            try waitForOutcome { newBroker.store(restored: image, on: $0, completion: $1) }
+            try runEventLoop { eventLoop, finish in
+                newBroker.store(restored: image, on: eventLoop) { finish(Result(failure: $0)) }
+            }
         } catch  where !noPin {
             let cleanUp = "martlet remote delete \(options.url) --store \(newStore) --force"
             throw RemoteError.other("\(error). Nothing was restored; delete the unused store with '\(cleanUp)'")
@@ -135,12 +139,6 @@ struct RemoteRestoreCommand: ParsableCommand {
         }
     }
 
-    private func waitForOutcome(of step: (EventLoop, @escaping ((any Error)?) -> Void) -> Void) throws {
-        try runEventLoop { (eventLoop, finish: @escaping (Result<Void, any Error>) -> Void) in
-            step(eventLoop) { error in finish(error.map { .failure($0) } ?? .success(())) }
-        }
-    }
-
     private func conclusion(for target: RestoreTarget, store: String, hasUsers: Bool, brokersWait: Bool) -> String {
         let backup =
             noPin
@@ -161,4 +159,9 @@ struct RemoteRestoreCommand: ParsableCommand {
         }
         return lines.map { "\($0)\n" }.joined()
     }
+}
+
+extension Result<Void, any Error> {
+    /// A success for nil.
+    fileprivate init(failure: (any Error)?) { self = failure.map(Self.failure) ?? .success(()) }
 }
