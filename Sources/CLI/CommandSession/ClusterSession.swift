@@ -7,7 +7,7 @@ import MartletKafkaProtocol
 import MartletPlainText
 import MartletRuntime
 
-/// The connection of one command to a cluster: an event loop on the main thread, a client, and the exit status.
+/// The connection of one command to a cluster: a client, and an event loop that runs on the main thread while the command waits.
 package final class ClusterSession {
     private static let interrupts = [SIGINT, SIGTERM]
 
@@ -17,24 +17,29 @@ package final class ClusterSession {
     package let terminal: Terminal
     /// Threads for blocking calls: name resolution and reading standard input.
     package let pool: BlockingPool
-    /// Called on SIGINT and SIGTERM. If nil, the command ends at once.
+    /// Called on SIGINT and SIGTERM. If nil, the present wait throws `Interruption`.
     package var onInterrupt: (() -> Void)?
     /// The number of the last of those signals that has arrived.
     package private(set) var lastSignal: Int32?
     /// Called before an error is printed.
     var beforeError: (() -> Void)?
     private let options: ClusterOptions
-    private var exitCode = ExitCode.success
+    private let stepper: SteppedEventLoop
+    /// What every wait throws after an interrupt or a refused login. It decides the exit status, too.
+    private var ending: (any Error)?
+    private var isWaiting = false
     private var hasOutputFailed = false
-    package private(set) var hasFinished = false
     private var isRefused = false
+    /// Whether the command is over, and its client closed. Callbacks still come then, for what was unfinished.
+    package private(set) var isClosed = false
     private let outage: OutageNotice
 
     private init(
-        _ options: ClusterOptions, createsTopics: Bool, _ eventLoop: EventLoop, _ pool: BlockingPool,
+        _ options: ClusterOptions, createsTopics: Bool, _ stepper: SteppedEventLoop, _ pool: BlockingPool,
         _ terminal: Terminal
     ) {
-        self.eventLoop = eventLoop
+        self.stepper = stepper
+        eventLoop = stepper.eventLoop
         self.pool = pool
         self.terminal = terminal
         self.options = options
@@ -59,31 +64,60 @@ package final class ClusterSession {
         return Self.interrupts.contains { sigismember(&pending, $0) == 1 }
     }
 
-    /// Runs `body`, then the loop until `finish` is called.
+    /// Runs a command in a new session. A `ClientError` or a `CommandFailure` that it throws is printed with advice.
     ///
     /// - Parameter createsTopics: whether brokers may create a missing topic when it is first used, if they are
     ///   configured to do so.
-    /// - Throws: the `ExitCode` given to `finish`, unless it is success.
-    package static func run(
-        _ options: ClusterOptions, createsTopics: Bool = false, _ body: (ClusterSession) -> Void
-    ) throws {
+    /// - Throws: an `ExitCode` for those errors, an interrupt, a refused login or failed output. Other errors pass unchanged.
+    package static func run<Value>(
+        _ options: ClusterOptions, createsTopics: Bool = false, _ body: (ClusterSession) throws -> Value
+    ) throws -> Value {
         ProcessSetup.ignoreBrokenPipes()
         ProcessSetup.block(interrupts)
         let pool = try BlockingPool(name: "input", threads: 2)
-        var session: ClusterSession?
-        var signalError: SystemError?
-        try EventLoop.run { eventLoop in
-            let opened = ClusterSession(options, createsTopics: createsTopics, eventLoop, pool, .current())
-            session = opened
-            do throws(SystemError) {
-                try eventLoop.onSignal(interrupts) { opened.interrupted(by: $0) }
-            } catch {
-                signalError = error
-            }
-            body(opened)
+        let session = ClusterSession(options, createsTopics: createsTopics, try SteppedEventLoop(), pool, .current())
+        defer {
+            session.closeClient()
+            session.outage.resume()
+            session.stepper.end()
         }
-        if let signalError { throw signalError }
-        if let session, session.exitCode != .success { throw session.exitCode }
+        do {
+            try session.eventLoop.onSignal(interrupts, session.received(signal:))
+            let value = try body(session)
+            if let ending = session.ending { throw ending }
+            if session.hasOutputFailed { throw ExitCode.failure }
+            return value
+        } catch {
+            throw session.explain(session.ending ?? error)
+        }
+    }
+
+    /// Starts an operation, and runs the event loop until the operation has called its completion. Later calls of that are ignored.
+    ///
+    /// It returns after the tick has ended, so the value must own its bytes. A callback must not wait.
+    ///
+    /// - Throws: `Interruption` after a signal, and `ExitCode.failure` after a refused login. No operation starts after those.
+    package func wait<Value>(_ operation: (@escaping (Value) -> Void) -> Void) throws -> Value {
+        precondition(!isWaiting, "an event loop cannot begin a tick within a tick")
+        if let ending { throw ending }
+        isWaiting = true
+        defer { isWaiting = false }
+        outage.resume()
+        var result: Value?
+        operation { [self] value in
+            guard result == nil, ending == nil else { return }
+            result = .some(value)
+            outage.pause()
+        }
+        stepper.run { result != nil || ending != nil }
+        if let result { return result }
+        guard let ending else { preconditionFailure("a wait ends only with a result or with the session") }
+        throw ending
+    }
+
+    /// Makes the present wait, and all later ones, throw `Interruption`.
+    package func interrupt() {
+        if ending == nil { ending = Interruption() }
     }
 
     /// Writes to standard output. An error is printed only once, and the command ends with status 1.
@@ -106,46 +140,6 @@ package final class ClusterSession {
     @discardableResult
     package func write(_ text: String) -> Bool { write(Array(text.utf8)) }
 
-    /// Closes the client and ends the command with this status.
-    package func finish(_ code: ExitCode = .success) {
-        if isRefused { return }
-        exitCode = hasOutputFailed && code == .success ? .failure : code
-        hasFinished = true
-        client.close()
-        eventLoop.stop()
-    }
-
-    /// Prints an error with advice, and ends the command. The end of the client, which fails all that was asked, is no error.
-    package func fail(_ error: ClientError) {
-        if hasFinished { return }
-        report(error)
-        finish(.failure)
-    }
-
-    /// Makes a call, and continues with its result. An error ends the command.
-    package func call<Value>(
-        _ call: (@escaping AdminCompletion<Value>) -> Void, _ completion: @escaping (Value) -> Void
-    ) {
-        call(orFail(completion))
-    }
-
-    /// Returns a completion that continues with `body`, or fails the command.
-    package func orFail<Value>(_ body: @escaping (Value) -> Void) -> (Result<Value, ClientError>) -> Void {
-        { result in
-            switch result {
-            case .success(let value): body(value)
-            case .failure(let error): self.fail(error)
-            }
-        }
-    }
-
-    /// Prints why the command does nothing, and ends it.
-    package func refuse(_ reason: String, _ advice: String?, status: ExitCode = .failure) {
-        terminal.writeError("\(terminal.errorStyle.red("error")): \(reason)\n")
-        if let advice { terminal.writeError("\(advice)\n") }
-        finish(status)
-    }
-
     /// Prints an error with advice.
     ///
     /// - Parameter remark: printed directly after the error.
@@ -157,12 +151,12 @@ package final class ClusterSession {
         if let advice = advice(on: error) { terminal.writeError("\(advice)\n") }
     }
 
-    /// Ends a command that has printed what it could find out. It fails if there are reasons why that is incomplete.
-    package func finish(lacking problems: [some CustomStringConvertible]) {
+    /// Ends a command that has printed what it could find out, if there are reasons why that is incomplete. It prints them.
+    package func failIfIncomplete(because problems: [some CustomStringConvertible]) throws(ExitCode) {
         for text in Set(problems.map(\.description)).sorted() {
             terminal.writeError("\(terminal.errorStyle.red("error")): \(text.onOneLine)\n")
         }
-        finish(problems.isEmpty ? .success : .failure)
+        guard problems.isEmpty else { throw .failure }
     }
 
     /// Prints why the output may be incomplete.
@@ -176,17 +170,36 @@ package final class ClusterSession {
     /// Ends the command, whatever it makes of the requests that fail with that.
     private func refused(_ error: ClientError) {
         report(error)
-        exitCode = .failure
-        hasFinished = true
         isRefused = true
-        client.close()
-        eventLoop.stop()
+        ending = ExitCode.failure
+        closeClient()
     }
 
-    private func interrupted(by signal: Int32) {
+    private func closeClient() {
+        isClosed = true
+        client.close()
+    }
+
+    private func received(signal: Int32) {
         lastSignal = signal
         if let onInterrupt { return onInterrupt() }
-        finish(.interrupted)
+        interrupt()
+    }
+
+    /// Prints the error that has ended a command, and returns the exit status. An error of another kind is returned as it is.
+    private func explain(_ error: any Error) -> any Error {
+        switch error {
+        case let error as ClientError:
+            report(error)
+            return ExitCode.failure
+        case let failure as CommandFailure:
+            beforeError?()
+            terminal.writeError("\(terminal.errorStyle.red("error")): \(failure.reason)\n")
+            if let advice = failure.advice { terminal.writeError("\(advice)\n") }
+            return failure.status
+        case is Interruption: return ExitCode.interrupted
+        default: return error
+        }
     }
 
     private func advice(on error: ClientError) -> String? {

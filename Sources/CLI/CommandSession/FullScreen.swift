@@ -17,20 +17,14 @@ package final class FullScreen {
     }
 
     /// Runs a session, and restores the terminal however that ends.
-    package static func run(_ options: ClusterOptions, _ body: (ClusterSession, FullScreen) -> Void) throws {
+    package static func run(_ options: ClusterOptions, _ body: (ClusterSession, FullScreen) throws -> Void) throws {
         let screen = FullScreen()
         defer { screen.leave() }
         ProcessSetup.block(signals)
         try ClusterSession.run(options) { session in
             session.beforeError = screen.leave
-            do {
-                try session.eventLoop.onSignal(signals) {
-                    $0 == SIGTSTP ? screen.suspend() : session.finish(.interrupted)
-                }
-                body(session, screen)
-            } catch {
-                session.refuse("\(error)", nil)
-            }
+            try session.eventLoop.onSignal(signals) { $0 == SIGTSTP ? screen.suspend() : session.interrupt() }
+            try body(session, screen)
         }
     }
 

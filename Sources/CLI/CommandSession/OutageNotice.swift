@@ -24,6 +24,8 @@ final class OutageNotice {
     /// An address that the cluster has advertised, and at which no broker has ever responded to this command.
     private(set) var unreachedAddress: BrokerAddress?
     private(set) var failingAddresses: Set<BrokerAddress> = []
+    /// The changes since `pause`; nil if the notice is not paused.
+    private var postponed: [ConnectionChange]?
 
     /// - Parameter shard: its timer prints the first notice on a terminal, if there is no connection after a second.
     init(_ options: ClusterOptions, eventLoop: EventLoop, terminal: Terminal) {
@@ -35,7 +37,19 @@ final class OutageNotice {
         eventLoop.schedule(after: .seconds(1)) { [weak self] in self?.sayWhatIsTried() }
     }
 
+    /// Postpones changes until `resume`. A connection fails its requests before it reports its loss, and the notice that
+    /// the command tries again must not come before the error with which it gives up.
+    func pause() { postponed = [] }
+
+    func resume() {
+        for change in postponed.take() ?? [] { connectionChanged(change) }
+    }
+
     func connectionChanged(_ change: ConnectionChange) {
+        guard postponed == nil else {
+            postponed?.append(change)
+            return
+        }
         switch change {
         case .ready(let endpoint):
             if case .lost = state { say("connected again (\(endpoint))\n") }

@@ -20,17 +20,14 @@ struct BrokerApiVersionsTool: ToolCommand {
 
     func run() throws {
         try connection.run { session in
-            let finish = session.orFail { (_: Void) in session.finish() }
-            session.call({ session.client.describeCluster(topics: [], completion: $0) }) { cluster in
-                let brokers = cluster.brokers.values.sorted { $0.nodeId < $1.nodeId }
-                guard !brokers.isEmpty else { return session.refuse("the cluster lists no broker", nil) }
-                session.client.changeEach(brokers, completion: finish) { broker, next in
-                    session.admin.cluster.describeVersions(at: .node(broker.nodeId)) { result in
-                        guard !session.hasFinished else { return }
-                        session.write(Self.text(of: broker, versions: result))
-                        next(.success(()))
-                    }
+            let cluster = try session.call { session.client.describeCluster(topics: [], completion: $0) }
+            let brokers = cluster.brokers.values.sorted { $0.nodeId < $1.nodeId }
+            guard !brokers.isEmpty else { throw CommandFailure("the cluster lists no broker") }
+            for broker in brokers {
+                let versions = try session.wait {
+                    session.admin.cluster.describeVersions(at: .node(broker.nodeId), completion: $0)
                 }
+                session.write(Self.text(of: broker, versions: versions))
             }
         }
     }

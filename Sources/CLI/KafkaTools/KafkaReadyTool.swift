@@ -45,29 +45,27 @@ struct KafkaReadyTool: ToolCommand {
 
     func run() throws {
         try connection.run { session in
-            var foundBrokers = 0
-            var lastError: ClientError?
-            func check() {
-                session.client.describeCluster(topics: []) { result in
-                    guard !session.hasFinished else { return }
-                    switch result {
-                    case .success(let cluster):
-                        foundBrokers = cluster.brokers.count
-                        lastError = nil
-                        if foundBrokers >= expectedBrokers { return session.finish() }
-                    case .failure(let error): lastError = error
-                    }
-                    session.eventLoop.schedule(after: Self.retryInterval) { check() }
-                }
-            }
             // A refused login does not end the wait: another container may be about to create the user.
             session.client.onRefusal = nil
-            session.eventLoop.schedule(after: timeout) {
-                guard !session.hasFinished else { return }
-                session.refuse(
-                    "Expected \(expectedBrokers) brokers but found only \(foundBrokers).", lastError?.message)
-            }
-            check()
+            let deadline = session.eventLoop.now + timeout
+            var foundBrokers = 0
+            var lastError: ClientError?
+            repeat {
+                let result = try session.wait(until: deadline) {
+                    session.client.describeCluster(topics: [], completion: $0)
+                }
+                switch result {
+                case .success(let cluster):
+                    foundBrokers = cluster.brokers.count
+                    lastError = nil
+                    if foundBrokers >= expectedBrokers { return }
+                case .failure(let error): lastError = error
+                case nil: break
+                }
+                try session.sleep(until: min(session.eventLoop.now + Self.retryInterval, deadline))
+            } while session.eventLoop.now < deadline
+            throw CommandFailure(
+                "Expected \(expectedBrokers) brokers but found only \(foundBrokers).", advice: lastError?.message)
         }
     }
 }

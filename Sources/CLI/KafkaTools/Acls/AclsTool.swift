@@ -51,71 +51,72 @@ struct AclsTool: ToolCommand {
 
     func run() throws {
         switch action {
-        case .add(let rules): try connection.run { add(rules, in: $0) }
-        case .list(let principals): try connection.run { list(for: principals, in: $0) }
+        case .add(let rules): try run { try add(rules, in: $0) }
+        case .list(let principals): try run { try list(for: principals, in: $0) }
         case .remove(let asksFirst):
             // The questions come before the session, in which Ctrl-C could not interrupt the wait for an answer.
             let confirmed = asksFirst ? try selections.filter(Self.confirmRemoval) : selections
-            if !confirmed.isEmpty { try connection.run { remove(confirmed, in: $0) } }
+            if !confirmed.isEmpty { try run { try remove(confirmed, in: $0) } }
         }
     }
 
-    private func add(_ rules: [AclBinding], in session: ClusterSession) {
-        findRules(in: session) { existing in
-            for rule in rules where existing.contains(rule) {
-                session.write("Acl (pattern=\(rule.resource.javaText), entry=\(rule.entry.javaText)) already exists.\n")
+    /// Kafka's tool prints its errors on standard output.
+    private func run(_ body: (ClusterSession) throws -> Void) throws {
+        try connection.run { session in
+            do {
+                try body(session)
+            } catch let error as ClientError {
+                session.write("Error while executing ACL command: \(error.javaText)\n")
+                throw error
             }
-            let missing = rules.filter { !existing.contains($0) }
-            for (resource, entries) in Self.byResource(missing) {
-                session.write("Adding ACLs for resource `\(resource.javaText)`: \n \(Self.lines(of: entries))\n\n")
-            }
-            // The existing ones are sent too, because the broker that has listed them may have missed their removal.
-            session.admin.acls.create(rules, report: { _ in }, completion: orFail(session) { session.finish() })
         }
     }
 
-    private func remove(_ confirmed: [AclSelection], in session: ClusterSession) {
+    private func add(_ rules: [AclBinding], in session: ClusterSession) throws {
+        let existing = try findRules(in: session)
+        for rule in rules where existing.contains(rule) {
+            session.write("Acl (pattern=\(rule.resource.javaText), entry=\(rule.entry.javaText)) already exists.\n")
+        }
+        let missing = rules.filter { !existing.contains($0) }
+        for (resource, entries) in Self.byResource(missing) {
+            session.write("Adding ACLs for resource `\(resource.javaText)`: \n \(Self.lines(of: entries))\n\n")
+        }
+        // The existing ones are sent too, because the broker that has listed them may have missed their removal.
+        try session.call { session.admin.acls.create(rules, report: { _ in }, completion: $0) }
+    }
+
+    private func remove(_ confirmed: [AclSelection], in session: ClusterSession) throws {
         let filters = confirmed.flatMap { selection -> [DeleteAclsRequest.DeleteAclsFilter] in
             selection.entries.isEmpty
                 ? [selection.resource.filter()] : selection.entries.map { selection.resource.filter(for: $0) }
         }
-        session.admin.acls.delete(matching: filters, completion: orFail(session) { _ in session.finish() })
+        _ = try session.call { session.admin.acls.delete(matching: filters, completion: $0) }
     }
 
-    private func list(for principals: [Principal], in session: ClusterSession) {
+    private func list(for principals: [Principal], in session: ClusterSession) throws {
         func show(_ rules: some Sequence<AclBinding>) {
             for (resource, entries) in Self.byResource(rules.sorted()) {
                 session.write("Current ACLs for resource `\(resource.javaText)`:\n\(Self.lines(of: entries))\n\n")
             }
         }
-        findRules(in: session) { rules in
-            if principals.isEmpty { show(rules) }
-            for principal in principals {
-                session.write("ACLs for principal `\(principal)`\n")
-                show(rules.filter { $0.principal == principal })
-            }
-            session.finish()
+        let rules = try findRules(in: session)
+        if principals.isEmpty { show(rules) }
+        for principal in principals {
+            session.write("ACLs for principal `\(principal)`\n")
+            show(rules.filter { $0.principal == principal })
         }
     }
 
     /// Finds the rules of the selected resources, or all rules if none is selected.
-    private func findRules(in session: ClusterSession, completion: @escaping (Set<AclBinding>) -> Void) {
+    private func findRules(in session: ClusterSession) throws -> Set<AclBinding> {
         let requests: [DescribeAclsRequest] =
             selections.isEmpty ? [DescribeAclsRequest(allOf: nil)] : selections.map { $0.resource.filter() }
-        session.client.collect(
-            requests[...],
-            each: { request, next in session.admin.acls.describe(request, at: .controller) { next($0.map(\.rules)) } },
-            completion: orFail(session) { completion(Set($0)) })
-    }
-
-    /// Returns a completion that continues with `body`, or fails. Kafka's tool prints its errors on standard output.
-    private func orFail<Value>(_ session: ClusterSession, _ body: @escaping (Value) -> Void) -> AdminCompletion<Value> {
-        { result in
-            if case .failure(let error) = result, !session.hasFinished {
-                session.write("Error while executing ACL command: \(error.javaText)\n")
-            }
-            session.orFail(body)(result)
+        var rules: Set<AclBinding> = []
+        for request in requests {
+            let response = try session.call { session.admin.acls.describe(request, at: .controller, completion: $0) }
+            rules.formUnion(response.rules)
         }
+        return rules
     }
 
     private static func rules(of selection: AclSelection) throws -> [AclBinding] {

@@ -35,19 +35,16 @@ struct ConfigChange {
         }
     }
 
-    func start(in session: ClusterSession) {
-        let completion = session.orFail { (_: Void) in
-            session.write(confirmation)
-            session.finish()
-        }
+    func run(in session: ClusterSession) throws {
         switch content {
         case .settings(let changes, let owner):
-            session.call({ session.admin.settings.checkBroker(of: owner, completion: $0) }) {
-                session.admin.settings.alter(of: owner, changes, completion: completion)
-            }
-        case .quotas(let changes): alterQuotas(changes, in: session, completion: completion)
-        case .passwords(let changes, let user): session.admin.users.change(user, by: changes, completion: completion)
+            try session.call { session.admin.settings.checkBroker(of: owner, completion: $0) }
+            try session.call { session.admin.settings.alter(of: owner, changes, completion: $0) }
+        case .quotas(let changes): try alterQuotas(changes, in: session)
+        case .passwords(let changes, let user):
+            try session.call { session.admin.users.change(user, by: changes, completion: $0) }
         }
+        session.write(confirmation)
     }
 
     private var confirmation: String {
@@ -59,19 +56,13 @@ struct ConfigChange {
     }
 
     /// Kafka's tool refuses to delete a quota that is not set, although brokers allow it.
-    private func alterQuotas(
-        _ changes: [(key: String, value: Double?)], in session: ClusterSession,
-        completion: @escaping AdminCompletion<Void>
-    ) {
+    private func alterQuotas(_ changes: [(key: String, value: Double?)], in session: ClusterSession) throws {
         let quotaEntity = entity.quotaEntity
-        session.call({ session.admin.quotas.describe(of: quotaEntity, completion: $0) }) { found in
-            let present = found.first { $0.entity == quotaEntity }?.values ?? [:]
-            let missing = changes.filter { $0.value == nil && present[$0.key] == nil }.map(\.key)
-            guard missing.isEmpty else {
-                return session.refuse("Invalid config(s): \(missing.joined(separator: ","))", nil)
-            }
-            session.admin.quotas.alter(of: quotaEntity, changes, completion: completion)
-        }
+        let found = try session.call { session.admin.quotas.describe(of: quotaEntity, completion: $0) }
+        let present = found.first { $0.entity == quotaEntity }?.values ?? [:]
+        let missing = changes.filter { $0.value == nil && present[$0.key] == nil }.map(\.key)
+        guard missing.isEmpty else { throw CommandFailure("Invalid config(s): \(missing.joined(separator: ","))") }
+        try session.call { session.admin.quotas.alter(of: quotaEntity, changes, completion: $0) }
     }
 
     /// The deletions, and then the additions.

@@ -41,9 +41,9 @@ struct ConfigsTool: ToolCommand {
     func run() throws {
         try connection.run { session in
             switch action {
-            case .alter(let change): change.start(in: session)
-            case .describeSettings(let description): description.start(in: session)
-            case .describeQuotas(let description): description.start(in: session)
+            case .alter(let change): try change.run(in: session)
+            case .describeSettings(let description): try description.run(in: session)
+            case .describeQuotas(let description): try description.run(in: session)
             }
         }
     }

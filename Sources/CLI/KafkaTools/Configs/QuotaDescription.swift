@@ -8,25 +8,21 @@ import MartletServerAdmin
 struct QuotaDescription {
     let entity: ConfigEntity
 
-    func start(in session: ClusterSession) {
+    func run(in session: ClusterSession) throws {
         let kinds = Set(entity.parts.compactMap(\.kind.quotaKind))
-        session.call({ session.admin.quotas.describe(of: entity.quotaEntity, completion: $0) }) { found in
-            let lines = found.filter { Set($0.entity.keys) == kinds }.map(Self.line)
-            session.write(lines.sorted().joined())
-            guard kinds == [.user], entity.first.selection != .defaults else { return session.finish() }
-            describeCredentials(in: session)
-        }
+        let found = try session.call { session.admin.quotas.describe(of: entity.quotaEntity, completion: $0) }
+        let lines = found.filter { Set($0.entity.keys) == kinds }.map(Self.line)
+        session.write(lines.sorted().joined())
+        if kinds == [.user], entity.first.selection != .defaults { try describeCredentials(in: session) }
     }
 
-    private func describeCredentials(in session: ClusterSession) {
-        session.call({ session.admin.users.describeUsers(completion: $0) }) { users in
-            for (user, described) in users.sorted(by: { $0.key < $1.key }) {
-                if case .named(let wanted) = entity.first.selection, Name(wanted) != user { continue }
-                let texts = described.credentials.map { "\($0.mechanism.sasl.rawValue)=iterations=\($0.iterations)" }
-                session.write(
-                    "SCRAM credential configs for user-principal '\(user)' are \(texts.joined(separator: ", "))\n")
-            }
-            session.finish()
+    private func describeCredentials(in session: ClusterSession) throws {
+        let users = try session.call { session.admin.users.describeUsers(completion: $0) }
+        for (user, described) in users.sorted(by: { $0.key < $1.key }) {
+            if case .named(let wanted) = entity.first.selection, Name(wanted) != user { continue }
+            let texts = described.credentials.map { "\($0.mechanism.sasl.rawValue)=iterations=\($0.iterations)" }
+            session.write(
+                "SCRAM credential configs for user-principal '\(user)' are \(texts.joined(separator: ", "))\n")
         }
     }
 

@@ -11,62 +11,53 @@ struct SettingsDescription {
     /// Whether the settings that are not set for the owner itself are printed too.
     let includesAll: Bool
 
-    func start(in session: ClusterSession) {
-        findExistingOwners(in: session) { existing in
-            if let owner, !existing.contains(owner), !includesAll {
-                session.write(
-                    "The \(kind.singular) '\(name(of: owner))' doesn't exist and doesn't have dynamic config.\n")
-                return session.finish()
-            }
-            let finish = session.orFail { (_: Void) in session.finish() }
-            session.client.changeEach(owner.map { [$0] } ?? existing, completion: finish) { owner, next in
-                describe(owner, in: session, completion: next)
-            }
+    func run(in session: ClusterSession) throws {
+        let existing = try findExistingOwners(in: session)
+        if let owner, !existing.contains(owner), !includesAll {
+            session.write("The \(kind.singular) '\(name(of: owner))' doesn't exist and doesn't have dynamic config.\n")
+            return
         }
+        let owners = owner.map { [$0] } ?? existing
+        for owner in owners { try describe(owner, in: session) }
     }
 
-    private func findExistingOwners(in session: ClusterSession, completion: @escaping ([SettingsOwner]) -> Void) {
-        if kind == .groups { return findGroups(in: session, completion: completion) }
+    private func findExistingOwners(in session: ClusterSession) throws -> [SettingsOwner] {
+        if kind == .groups { return try findGroups(in: session) }
         if kind == .clientMetrics {
-            let listed = session.orFail { (names: [String]) in
-                completion(names.sorted().map(SettingsOwner.clientMetrics))
+            let names = try session.call {
+                session.admin.settings.listNames(of: SettingsOwner.clientMetrics, completion: $0)
             }
-            return session.admin.settings.listNames(of: SettingsOwner.clientMetrics, completion: listed)
+            return names.sorted().map(SettingsOwner.clientMetrics)
         }
-        session.call({ session.client.describeCluster(topics: kind == .topics ? nil : [], completion: $0) }) {
-            cluster in
-            let brokers = cluster.brokers.keys.sorted()
-            switch kind {
-            case .topics: completion(cluster.topics.keys.sorted().map(SettingsOwner.topic))
-            case .brokerLoggers: completion(brokers.map(SettingsOwner.brokerLoggers))
-            default: completion(brokers.map(SettingsOwner.broker) + [.brokerDefaults])
-            }
+        let cluster = try session.call {
+            session.client.describeCluster(topics: kind == .topics ? nil : [], completion: $0)
+        }
+        let brokers = cluster.brokers.keys.sorted()
+        switch kind {
+        case .topics: return cluster.topics.keys.sorted().map(SettingsOwner.topic)
+        case .brokerLoggers: return brokers.map(SettingsOwner.brokerLoggers)
+        default: return brokers.map(SettingsOwner.broker) + [.brokerDefaults]
         }
     }
 
     /// A group can have settings before it exists. If those groups cannot be listed, the named one may be among them.
-    private func findGroups(in session: ClusterSession, completion: @escaping ([SettingsOwner]) -> Void) {
-        session.call({ session.admin.groups.list(completion: $0) }) { groups in
-            let listed = session.orFail { (configured: [String]) in
-                completion(Set(groups.map(\.name) + configured).sorted().map(SettingsOwner.group))
-            }
-            let named = owner.map { [name(of: $0)] } ?? []
-            session.admin.settings.listNames(of: SettingsOwner.group) { result in
-                listed(result.flatMapError { $0.isNotServed ? .success(named) : .failure($0) })
-            }
+    private func findGroups(in session: ClusterSession) throws -> [SettingsOwner] {
+        var names = try session.call(session.admin.groups.list).map(\.name)
+        do {
+            names += try session.call { session.admin.settings.listNames(of: SettingsOwner.group, completion: $0) }
+        } catch let error as ClientError where error.isNotServed {
+            if let owner { names.append(name(of: owner)) }
         }
+        return Set(names).sorted().map(SettingsOwner.group)
     }
 
-    private func describe(
-        _ owner: SettingsOwner, in session: ClusterSession, completion: @escaping AdminCompletion<Void>
-    ) {
+    private func describe(_ owner: SettingsOwner, in session: ClusterSession) throws {
         session.write(heading(of: owner))
-        session.admin.settings.describe(of: [owner], includesSynonyms: true) { results in
-            guard case .success(let settings) = results[0] else { return completion(results[0].map { _ in }) }
-            let shown = settings.filter { includesAll || $0.source != .startOfBroker && $0.isOwn(of: owner) }
-            session.write(shown.map(Self.line).joined())
-            completion(.success(()))
+        let results = try session.wait {
+            session.admin.settings.describe(of: [owner], includesSynonyms: true, completion: $0)
         }
+        let shown = try results[0].get().filter { includesAll || $0.source != .startOfBroker && $0.isOwn(of: owner) }
+        session.write(shown.map(Self.line).joined())
     }
 
     private func heading(of owner: SettingsOwner) -> String {

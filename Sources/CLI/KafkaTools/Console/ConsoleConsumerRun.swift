@@ -28,6 +28,7 @@ final class ConsoleConsumerRun: GroupConsumerDelegate {
     private var assigned: Set<TopicPartition> = []
     private var count = 0
     private var lastRecordTime: MonotonicTime
+    private var completion: ((ExitCode) -> Void)?
 
     init(_ plan: ConsoleConsumerPlan, session: ClusterSession) {
         self.plan = plan
@@ -35,7 +36,14 @@ final class ConsoleConsumerRun: GroupConsumerDelegate {
         lastRecordTime = session.eventLoop.now
     }
 
-    func start() {
+    func run() throws {
+        let status = try session.wait(start)
+        session.terminal.writeError("Processed a total of \(count) messages\n")
+        try status.throwUnlessSuccess()
+    }
+
+    private func start(completion: @escaping (ExitCode) -> Void) {
+        self.completion = completion
         session.onInterrupt = { self.interrupted() }
         if isCountReached { return end(.success) }
         switch plan.source {
@@ -178,27 +186,21 @@ final class ConsoleConsumerRun: GroupConsumerDelegate {
 
     /// A second signal ends the wait for the last commit.
     private func interrupted() {
-        if isEnding { finish(.interrupted) } else { end(.interrupted) }
+        if isEnding { completion?(.interrupted) } else { end(.interrupted) }
     }
 
     private func end(_ status: ExitCode) {
         let earlier = state
         state = .ending
         switch earlier {
-        case .starting: finish(status)
+        case .starting: completion?(status)
         case .readingPartition(let consumer):
             consumer.close()
-            finish(status)
+            completion?(status)
         case .readingInGroup(let member):
             // The closure keeps the member alive until it has left.
-            member.leave { withExtendedLifetime(member) { self.finish(status) } }
+            member.leave { withExtendedLifetime(member) { self.completion?(status) } }
         case .ending: break
         }
-    }
-
-    private func finish(_ status: ExitCode) {
-        guard !session.hasFinished else { return }
-        session.terminal.writeError("Processed a total of \(count) messages\n")
-        session.finish(status)
     }
 }

@@ -81,7 +81,7 @@ struct ConsoleConsumerTool: ToolCommand {
 
     func run() throws {
         defer { if reportsShutdown { try? Terminal.current().write("shutdown_complete\n") } }
-        try connection.run(createsTopics: createsTopics) { ConsoleConsumerRun(plan, session: $0).start() }
+        try connection.run(createsTopics: createsTopics) { try ConsoleConsumerRun(plan, session: $0).run() }
     }
 
     private static func source(_ arguments: ToolArguments) throws(ToolError) -> ConsoleConsumerPlan.Source {

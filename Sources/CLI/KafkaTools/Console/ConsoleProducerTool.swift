@@ -91,10 +91,10 @@ struct ConsoleProducerTool: ToolCommand {
             let messages = ProduceRun.Messages(
                 isQuiet: true, prompt: isInteractive ? ">" : nil, requestSizeOption: "the property max.request.size",
                 deliveryTimeoutOption: "delivery.timeout.ms")
-            ProduceRun(
+            try ProduceRun(
                 session: session, parser: RecordParser(topic: topic, input: .custom(record(of:))), encoding: .text,
                 configuration: configuration, commitEvery: nil, messages: messages, findRegistry: nil
-            ).start()
+            ).run()
         }
     }
 

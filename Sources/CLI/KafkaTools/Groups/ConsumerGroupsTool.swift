@@ -82,16 +82,16 @@ struct ConsumerGroupsTool: ToolCommand {
     private func run(_ action: Action, over connection: ToolConnection) throws {
         try connection.run { session in
             let groups = ConsumerGroups(session: session)
-            func withSelectedNames(_ body: @escaping ([String]) -> Void) {
-                if names.isEmpty { groups.find { body($0.map(\.name)) } } else { body(names) }
-            }
-            switch action {
-            case .list(let states, let types): groups.list(states: states, types: types)
-            case .describe(let view, let isVerbose):
-                withSelectedNames { groups.describe($0, view: view, isVerbose: isVerbose) }
-            case .delete: withSelectedNames { groups.delete($0) }
-            case .resetOffsets(let reset): withSelectedNames { reset.start(for: $0, in: groups) }
-            case .deleteOffsets(let name, let topics): groups.deleteOffsets(of: name, in: topics)
+            func selectedNames() throws -> [String] { names.isEmpty ? try groups.find().map(\.name) : names }
+            try groups.perform {
+                switch action {
+                case .list(let states, let types): try groups.list(states: states, types: types)
+                case .describe(let view, let isVerbose):
+                    try groups.describe(selectedNames(), view: view, isVerbose: isVerbose)
+                case .delete: try groups.delete(selectedNames())
+                case .resetOffsets(let reset): try reset.run(for: selectedNames(), in: groups)
+                case .deleteOffsets(let name, let topics): try groups.deleteOffsets(of: name, in: topics)
+                }
             }
         }
     }

@@ -61,64 +61,61 @@ struct GroupOffsetReset {
         }
     }
 
-    func start(for names: [String], in groups: ConsumerGroups) {
+    func run(for names: [String], in groups: ConsumerGroups) throws {
         var moves: [(group: String, move: OffsetMove)] = []
         var isComplete = true
-        let finish = groups.orFail { (_: Void) in
-            groups.session.write(exports ? csv(of: moves) + "\n" : GroupTables.newOffsets(moves))
-            groups.session.finish(isComplete ? .success : .failure)
-        }
-        groups.session.client.changeEach(names, completion: finish) { name, next in
-            reset(name, in: groups) { result in
-                switch result {
-                case .success(let own?): moves += own.map { (name, $0) }
-                case .success(nil), .failure: isComplete = false
-                }
-                next(result.map { _ in })
+        for name in names {
+            if let own = try reset(name, in: groups) {
+                moves += own.map { (name, $0) }
+            } else {
+                isComplete = false
             }
+        }
+        groups.session.write(exports ? csv(of: moves) + "\n" : GroupTables.newOffsets(moves))
+        guard isComplete else { throw ExitCode.failure }
+    }
+
+    /// Returns nil for a group that is skipped with an error.
+    private func reset(_ name: String, in groups: ConsumerGroups) throws -> [OffsetMove]? {
+        let session = groups.session
+        let offsets = try offsetTarget(for: name, now: session.eventLoop.wallTime)
+        let plan = try session.call {
+            session.admin.groups.planReset(of: name, requiredType: .consumer, in: topics, to: offsets, completion: $0)
+        }
+        switch plan {
+        case .success(let plan):
+            let moves = plan.moves
+            session.warn(moves.compactMap { move in move.note.map { "\(move.partition): \($0)" } })
+            for move in moves where move.isAfterLastRecord { warnOfEnd(of: move.partition, in: session) }
+            guard executes else { return moves }
+            let errors = try session.call { session.admin.groups.reset(by: plan, completion: $0) }
+            if let error = errors.first { throw error }
+            return moves
+        case .failure(.groupInUse(let group)):
+            groups.writeError(
+                "Assignments can only be reset if the group '\(name)' is inactive, but the current state is \(group.state)."
+            )
+            return nil
+        case .failure(.otherType):
+            groups.writeError("Group \(name) is not a consumer group.")
+            return nil
+        case .failure(.noOffsets): return []
+        case .failure(.emptyList):
+            groups.writeError("No reset plan for group \(name) found")
+            return nil
+        case .failure(let error): throw CommandFailure("\(error)")
         }
     }
 
-    /// - Parameter completion: gets nil for a group that is skipped with an error.
-    private func reset(_ name: String, in groups: ConsumerGroups, completion: @escaping AdminCompletion<[OffsetMove]?>)
-    {
-        let session = groups.session
-        let offsets: OffsetTarget
+    private func offsetTarget(for group: String, now: WallTime) throws -> OffsetTarget {
         switch target {
-        case .fixed(let fixed): offsets = fixed
-        case .ago(let milliseconds): offsets = .time(max(0, session.eventLoop.wallTime.timestamp - milliseconds))
+        case .fixed(let fixed): return fixed
+        case .ago(let milliseconds): return .time(max(0, now.timestamp - milliseconds))
         case .file(let text):
-            do { offsets = .listed(try OffsetFile.offsets(text, of: name, needsGroups: linesNameGroups)) } catch {
-                return session.refuse("--from-file, \(error)", nil)
+            do { return .listed(try OffsetFile.offsets(text, of: group, needsGroups: linesNameGroups)) } catch {
+                throw CommandFailure("--from-file, \(error)")
             }
         }
-        let planned = orFail(completion) { (plan: GroupAdmin.OffsetPlan) in
-            switch plan {
-            case .success(let plan):
-                let moves = plan.moves
-                session.warn(moves.compactMap { move in move.note.map { "\(move.partition): \($0)" } })
-                for move in moves where move.isAfterLastRecord { warnOfEnd(of: move.partition, in: session) }
-                if executes {
-                    execute(plan, in: session) { completion($0.map(Optional.some)) }
-                } else {
-                    completion(.success(moves))
-                }
-            case .failure(.groupInUse(let group)):
-                groups.writeError(
-                    "Assignments can only be reset if the group '\(name)' is inactive, but the current state is \(group.state)."
-                )
-                completion(.success(nil))
-            case .failure(.otherType):
-                groups.writeError("Group \(name) is not a consumer group.")
-                completion(.success(nil))
-            case .failure(.noOffsets): completion(.success([]))
-            case .failure(.emptyList):
-                groups.writeError("No reset plan for group \(name) found")
-                completion(.success(nil))
-            case .failure(let error): session.refuse("\(error)", nil)
-            }
-        }
-        session.admin.groups.planReset(of: name, requiredType: .consumer, in: topics, to: offsets, completion: planned)
     }
 
     /// Kafka's tool prints this on standard output. Here it stays out of an export, which could not be read again otherwise.
@@ -126,14 +123,6 @@ struct GroupOffsetReset {
         let subject = "Partition \(partition.partition) from topic \(partition.topic)"
         let warning = "\nWarn: \(subject) is empty. Falling back to latest known offset.\n"
         if exports { session.terminal.writeError(warning) } else { session.write(warning) }
-    }
-
-    private func execute(
-        _ plan: ResetPlan, in session: ClusterSession, completion: @escaping AdminCompletion<[OffsetMove]>
-    ) {
-        session.admin.groups.reset(by: plan) { result in
-            completion(result.flatMap { errors in errors.first.map(Result.failure) ?? .success(plan.moves) })
-        }
     }
 
     private func csv(of moves: [(group: String, move: OffsetMove)]) -> String {

@@ -56,15 +56,15 @@ struct ToolConnection {
         properties.warnOfRemaining()
     }
 
-    /// Runs `body`, and then the event loop until the session has finished.
+    /// Runs `body` in a new session.
     ///
     /// - Throws: the exit status, unless it is success.
-    func run(createsTopics: Bool = false, _ body: (ClusterSession) -> Void) throws {
+    func run(createsTopics: Bool = false, _ body: (ClusterSession) throws -> Void) throws {
         var started: ClusterSession?
         do {
             try ClusterSession.run(options, createsTopics: createsTopics) { session in
                 started = session
-                body(session)
+                try body(session)
             }
         } catch let status as ExitCode where status == .interrupted {
             throw started?.lastSignal.map { ExitCode(Self.signalStatusBase + $0) } ?? status

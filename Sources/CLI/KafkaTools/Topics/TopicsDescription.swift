@@ -34,49 +34,39 @@ struct TopicsDescription {
         pageSize = try arguments.integer("partition-size-limit-per-response", as: Int32.self)
     }
 
-    func start(in topics: Topics) {
+    func run(in topics: Topics) throws {
         let session = topics.session
-        let finish = topics.orFail { (_: Void) in session.finish() }
-        topics.find(selection) { found in
-            let listed = topics.orFail { (reassignments: Reassignments) in
-                session.client.changeEach(found.chunks(ofCount: Self.topicsPerRequest), completion: finish) {
-                    chunk, next in
-                    describe(chunk, reassignments: reassignments, in: session, completion: next)
-                }
-            }
-            session.admin.reassignments.list { listed(Self.emptyIfNotServed($0)) }
+        let found = try topics.find(selection)
+        let listed = try session.wait { session.admin.reassignments.list(completion: $0) }
+        let reassignments = try Self.emptyIfNotServed(listed)
+        for chunk in found.chunks(ofCount: Self.topicsPerRequest) {
+            try describe(chunk, reassignments: reassignments, in: session)
         }
     }
 
-    private func describe(
-        _ topics: [Topic], reassignments: Reassignments, in session: ClusterSession,
-        completion: @escaping AdminCompletion<Void>
-    ) {
-        let described = orFail(completion) { (details: Details) in
-            session.admin.settings.describe(of: topics.map { .topic($0.name) }) { results in
-                do throws(ClientError) {
-                    for (topic, result) in zip(topics, results) {
-                        let settings = try result.get()
-                        session.write(
-                            try text(of: topic, settings: settings, reassignments: reassignments, details: details))
-                    }
-                } catch {
-                    return completion(.failure(error))
-                }
-                completion(.success(()))
-            }
+    private func describe(_ topics: [Topic], reassignments: Reassignments, in session: ClusterSession) throws {
+        let details = try details(of: topics.map(\.name), in: session)
+        let owners = topics.map { SettingsOwner.topic($0.name) }
+        let results = try session.wait { session.admin.settings.describe(of: owners, completion: $0) }
+        for (topic, result) in zip(topics, results) {
+            session.write(try text(of: topic, settings: result.get(), reassignments: reassignments, details: details))
         }
+    }
+
+    private func details(of topics: [String], in session: ClusterSession) throws -> Details {
         // Kafka's tool shows no eligible leader replicas of a topic that it finds by its id.
-        guard selection.id == nil else { return described(.success([:])) }
-        session.admin.topics.describePartitions(of: topics.map(\.name), pageSize: pageSize) {
-            described(Self.emptyIfNotServed($0))
+        guard selection.id == nil else { return [:] }
+        let described = try session.wait {
+            session.admin.topics.describePartitions(of: topics, pageSize: pageSize, completion: $0)
         }
+        return try Self.emptyIfNotServed(described)
     }
 
     private static func emptyIfNotServed<Value>(
         _ result: Result<[TopicPartition: Value], ClientError>
-    ) -> Result<[TopicPartition: Value], ClientError> {
-        result.flatMapError { $0.isNotServed ? .success([:]) : .failure($0) }
+    ) throws(ClientError) -> [TopicPartition: Value] {
+        if case .failure(let error) = result, error.isNotServed { return [:] }
+        return try result.get()
     }
 
     private func text(

@@ -64,14 +64,15 @@ struct TopicsTool: ToolCommand {
     func run() throws {
         try connection.run { session in
             let topics = Topics(session: session)
-            topics.reportRefusedLogin()
-            switch action {
-            case .list(let selection): topics.list(selection)
-            case .describe(let description): description.start(in: topics)
-            case .create(let topic, let mayExist): topics.create(topic, mayExist: mayExist)
-            case .alter(let selection, let count, let assignment):
-                topics.alter(selection, partitionCount: count, assignment: assignment)
-            case .delete(let selection): topics.delete(selection)
+            try topics.perform {
+                switch action {
+                case .list(let selection): try topics.list(selection)
+                case .describe(let description): try description.run(in: topics)
+                case .create(let topic, let mayExist): try topics.create(topic, mayExist: mayExist)
+                case .alter(let selection, let count, let assignment):
+                    try topics.alter(selection, partitionCount: count, assignment: assignment)
+                case .delete(let selection): try topics.delete(selection)
+                }
             }
         }
     }

@@ -41,12 +41,10 @@ struct UserCreateCommand: ParsableCommand {
     func run() throws {
         let password = try readPassword(of: user)
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.users.setPassword(password, of: user, completion: $0) }) {
-                session.write(
-                    output.choose(
-                        "the user \(user.onOneLine) has the password now\n", result: "set", ["user": .string(user)]))
-                session.finish()
-            }
+            try session.call { session.admin.users.setPassword(password, of: user, completion: $0) }
+            session.write(
+                output.choose(
+                    "the user \(user.onOneLine) has the password now\n", result: "set", ["user": .string(user)]))
         }
     }
 }
@@ -63,7 +61,8 @@ struct UserListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.users.list) { show($0, session) }
+            let users = try session.call(session.admin.users.list)
+            show(users, session)
         }
     }
 
@@ -80,7 +79,6 @@ struct UserListCommand: ParsableCommand {
             }
             session.write(table.fitted)
         }
-        session.finish()
     }
 }
 
@@ -116,13 +114,13 @@ struct UserDeleteCommand: ParsableCommand {
     func run() throws {
         try confirmOwnDeletion()
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.users.delete(user, keepingAcls: keepAcls, completion: $0) }) { changesOfAcls in
-                let lines = ["deleted the user \(user)"] + changesOfAcls
-                let text = lines.map { "\($0.onOneLine)\n" }.joined()
-                session.write(
-                    output.choose(text, result: "deleted", ["user": .string(user), "acls": .strings(changesOfAcls)]))
-                session.finish()
+            let changesOfAcls = try session.call {
+                session.admin.users.delete(user, keepingAcls: keepAcls, completion: $0)
             }
+            let lines = ["deleted the user \(user)"] + changesOfAcls
+            let text = lines.map { "\($0.onOneLine)\n" }.joined()
+            session.write(
+                output.choose(text, result: "deleted", ["user": .string(user), "acls": .strings(changesOfAcls)]))
         }
     }
 }

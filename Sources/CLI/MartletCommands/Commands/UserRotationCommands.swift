@@ -24,12 +24,10 @@ struct UserRotateCommand: ParsableCommand {
     func run() throws {
         let password = try readPassword(of: user)
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.users.rotatePassword(of: user, to: password, completion: $0) }) {
-                let text =
-                    "the user \(user.onOneLine) has the password now; a previous one is valid until 'martlet user retire'\n"
-                session.write(output.choose(text, result: "rotated", ["user": .string(user)]))
-                session.finish()
-            }
+            try session.call { session.admin.users.rotatePassword(of: user, to: password, completion: $0) }
+            let text =
+                "the user \(user.onOneLine) has the password now; a previous one is valid until 'martlet user retire'\n"
+            session.write(output.choose(text, result: "rotated", ["user": .string(user)]))
         }
     }
 }
@@ -51,11 +49,9 @@ struct UserRetireCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.users.retirePassword(of: user, force: force, completion: $0) }) {
-                let text = "the user \(user.onOneLine) has only one password now\n"
-                session.write(output.choose(text, result: "retired", ["user": .string(user)]))
-                session.finish()
-            }
+            try session.call { session.admin.users.retirePassword(of: user, force: force, completion: $0) }
+            let text = "the user \(user.onOneLine) has only one password now\n"
+            session.write(output.choose(text, result: "retired", ["user": .string(user)]))
         }
     }
 }

@@ -7,20 +7,15 @@ import MartletTopicRecords
 
 /// A reader of committed records stops at a partition's first open transaction. These methods tell the user of that.
 extension ClusterSession {
-    /// Finds where the partitions end for a reader, and says if open transactions hold records back. An error ends the command.
-    func findEnds(
-        of partitions: [TopicPartition], isolationLevel: IsolationLevel,
-        completion: @escaping ([TopicPartition: Int64]) -> Void
-    ) {
-        let foundHighWatermarks = orFail { [self] (highWatermarks: [TopicPartition: Int64]) in
-            guard isolationLevel == .readCommitted else { return completion(highWatermarks) }
-            let foundEnds = orFail { [self] (ends: [TopicPartition: Int64]) in
-                reportHeldRecords(OffsetRanges(from: ends, toHighWatermarks: highWatermarks))
-                completion(ends)
-            }
-            admin.topics.offsets(of: partitions, at: .latest, isolationLevel: .readCommitted, completion: foundEnds)
+    /// Finds where the partitions end for a reader, and says if open transactions hold records back.
+    func findEnds(of partitions: [TopicPartition], isolationLevel: IsolationLevel) throws -> [TopicPartition: Int64] {
+        let highWatermarks = try call { admin.topics.offsets(of: partitions, at: .latest, completion: $0) }
+        guard isolationLevel == .readCommitted else { return highWatermarks }
+        let ends = try call {
+            admin.topics.offsets(of: partitions, at: .latest, isolationLevel: .readCommitted, completion: $0)
         }
-        admin.topics.offsets(of: partitions, at: .latest, completion: foundHighWatermarks)
+        reportHeldRecords(OffsetRanges(from: ends, toHighWatermarks: highWatermarks))
+        return ends
     }
 
     /// Reports the transactions that hold a partition back for five seconds or more, for as long as the result is retained.

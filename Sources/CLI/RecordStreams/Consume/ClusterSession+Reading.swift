@@ -9,55 +9,48 @@ import MartletRuntime
 import MartletTopicRecords
 
 extension ClusterSession {
-    /// Finds the partitions of topics, sorted, or ends the command. Only its name selects an internal topic.
+    /// Finds the partitions of topics, sorted. Only its name selects an internal topic.
     ///
     /// - Parameters:
     ///   - patterns: names, and prefixes with `*` at their end.
     ///   - numbers: the partitions of each topic; empty for all.
-    package func findPartitions(
-        of patterns: [String], numbers: [Int32], completion: @escaping ([TopicPartition]) -> Void
-    ) {
+    package func findPartitions(of patterns: [String], numbers: [Int32]) throws -> [TopicPartition] {
         let names = patterns.contains { $0.hasSuffix("*") } ? nil : Array(Set(patterns))
-        call({ client.describeCluster(topics: names, completion: $0) }) { [self] cluster in
-            var found: Set<TopicPartition> = []
-            for pattern in patterns {
-                let topics = cluster.topics.values.filter {
-                    pattern.hasSuffix("*")
-                        ? !$0.isInternal && $0.name.starts(with: pattern.dropLast()) : $0.name == pattern
-                }
-                guard !topics.isEmpty else {
-                    let code = cluster.topicErrors[pattern] ?? .unknownTopicOrPartition
-                    return fail(ClientError(code, doing: "finding topic \(pattern)"))
-                }
-                for topic in topics {
-                    let existing = topic.partitions.map(\.index)
-                    if let missing = numbers.first(where: { !existing.contains($0) }) {
-                        return refuse(
-                            "topic \(topic.name) has no partition \(missing)",
-                            "It has \(existing.count): 0 to \(existing.count - 1).")
-                    }
-                    found.formUnion(
-                        (numbers.isEmpty ? existing : numbers).map { TopicPartition(topic: topic.name, partition: $0) })
-                }
+        let cluster = try call { client.describeCluster(topics: names, completion: $0) }
+        var found: Set<TopicPartition> = []
+        for pattern in patterns {
+            let topics = cluster.topics.values.filter {
+                pattern.hasSuffix("*") ? !$0.isInternal && $0.name.starts(with: pattern.dropLast()) : $0.name == pattern
             }
-            completion(found.sorted())
+            guard !topics.isEmpty else {
+                let code = cluster.topicErrors[pattern] ?? .unknownTopicOrPartition
+                throw ClientError(code, doing: "finding topic \(pattern)")
+            }
+            for topic in topics {
+                let existing = topic.partitions.map(\.index)
+                if let missing = numbers.first(where: { !existing.contains($0) }) {
+                    throw CommandFailure(
+                        "topic \(topic.name) has no partition \(missing)",
+                        advice: "It has \(existing.count): 0 to \(existing.count - 1).")
+                }
+                found.formUnion(
+                    (numbers.isEmpty ? existing : numbers).map { TopicPartition(topic: topic.name, partition: $0) })
+            }
         }
+        return found.sorted()
     }
 
-    /// Prints the newest records that match the output's filter, oldest first, and ends the command.
+    /// Prints the newest records that match the output's filter, oldest first.
     package func writeNewest(
         _ count: Int, in bounds: ReadingBounds, isolationLevel: IsolationLevel, to output: RecordOutput
-    ) {
+    ) throws {
         var output = output
         let newest = NewestRecords(count: count, client: client, isolationLevel: isolationLevel, filter: output.filter)
         {
             output.text(of: $0, $1)
         }
-        let read = orFail { [self] (texts: [[UInt8]]) in
-            write(Array(texts.joined()))
-            finish()
-        }
-        newest.read(bounds.ranges, completion: read)
+        let texts = try call { newest.read(bounds.ranges, completion: $0) }
+        write(Array(texts.joined()))
     }
 
     /// Says why a position was lost, and where the consumer continues.

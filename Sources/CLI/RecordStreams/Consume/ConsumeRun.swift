@@ -16,6 +16,7 @@ package final class ConsumeRun: ConsumerDelegate {
     private var count = 0
     private var hasFailed = false
     private var hasEnded = false
+    private var completion: ((ExitCode) -> Void)?
     private let progress: ProgressLine
 
     package init(
@@ -32,8 +33,13 @@ package final class ConsumeRun: ConsumerDelegate {
     }
 
     /// - Parameter readsAddedPartitions: whether the partitions that the topics get later are read too.
-    package func start(readsAddedPartitions: Bool) {
+    package func run(readsAddedPartitions: Bool) throws {
         self.readsAddedPartitions = readsAddedPartitions
+        try session.wait(start).throwUnlessSuccess()
+    }
+
+    private func start(completion: @escaping (ExitCode) -> Void) {
+        self.completion = completion
         consumer.delegate = self
         session.onInterrupt = { self.end(.interrupted) }
         open = Set(bounds.starts.keys)
@@ -101,6 +107,6 @@ package final class ConsumeRun: ConsumerDelegate {
         consumer.close()
         _ = output.flush()
         progress.clear()
-        session.finish(hasFailed && code == .success ? .failure : code)
+        completion?(hasFailed && code == .success ? .failure : code)
     }
 }

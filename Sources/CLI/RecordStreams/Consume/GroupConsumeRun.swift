@@ -22,6 +22,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
     private var open: Set<TopicPartition> = []
     private var count = 0
     private var hasEnded = false
+    private var completion: ((ExitCode) -> Void)?
     private let progress: ProgressLine
 
     package init(
@@ -38,15 +39,15 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
     /// Reads only the records that exist now.
     ///
     /// - Parameter partitions: all those of the topics, since a rebalance may assign any of them.
-    package func start(untilEndOf partitions: [TopicPartition]) {
-        session.findEnds(of: partitions, isolationLevel: member.configuration.fetching.isolationLevel) {
-            [self] offsets in
-            ends = offsets
-            start()
-        }
+    package func run(untilEndOf partitions: [TopicPartition]) throws {
+        ends = try session.findEnds(of: partitions, isolationLevel: member.configuration.fetching.isolationLevel)
+        try run()
     }
 
-    package func start() {
+    package func run() throws { try session.wait(start).throwUnlessSuccess() }
+
+    private func start(completion: @escaping (ExitCode) -> Void) {
+        self.completion = completion
         member.delegate = self
         session.onInterrupt = { self.end(.interrupted) }
         session.warnOfDeletion(of: Set(member.configuration.topics), clearing: progress)
@@ -126,7 +127,7 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         _ = write()
         progress.clear()
         session.report(error, goingOn: "'martlet group reset-offsets' moves the group past them")
-        session.finish(.failure)
+        completion?(.failure)
     }
 
     /// nil if reading has no end. A partition that was added after the start had no records then.
@@ -169,6 +170,6 @@ package final class GroupConsumeRun: GroupConsumerDelegate {
         hasEnded = true
         _ = write()
         progress.clear()
-        member.leave { [session] in session.finish(code) }
+        member.leave { self.completion?(code) }
     }
 }

@@ -15,6 +15,7 @@ package final class ShareConsumeRun: ShareConsumerDelegate {
     private var output: RecordOutput
     private var unwritten: [ShareReceipt] = []
     private var hasEnded = false
+    private var completion: ((ExitCode) -> Void)?
     private var notes: ShareWaitNotes?
 
     package init(
@@ -30,7 +31,10 @@ package final class ShareConsumeRun: ShareConsumerDelegate {
         notes = ShareWaitNotes(session: session, group: group, topics: Set(topics))
     }
 
-    package func start() {
+    package func run() throws { try session.wait(start).throwUnlessSuccess() }
+
+    private func start(completion: @escaping (ExitCode) -> Void) {
+        self.completion = completion
         consumer.delegate = self
         session.onInterrupt = { self.end(.interrupted) }
         askForMore()
@@ -78,6 +82,6 @@ package final class ShareConsumeRun: ShareConsumerDelegate {
         hasEnded = true
         notes = nil
         for receipt in unwritten { consumer.withdraw(receipt) }
-        consumer.leave { self.session.finish(code) }
+        consumer.leave { self.completion?(code) }
     }
 }

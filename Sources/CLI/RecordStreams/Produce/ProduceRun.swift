@@ -58,6 +58,7 @@ package final class ProduceRun {
     /// Whether a second interrupt ended the wait for records that had been sent.
     private var isGivenUp = false
     private var hasEnded = false
+    private var completion: ((ExitCode) -> Void)?
     /// Whether the topic did not exist at the start, and no record has been written since.
     private var isTopicMissing = false
     private var lines = LineOutcomes()
@@ -90,19 +91,18 @@ package final class ProduceRun {
         transactions = LineTransactions(producer, session, commitEvery: commitEvery, clear: progress.clear)
     }
 
-    package func start() {
+    package func run() throws {
         producer.onSpaceAvailable = { self.continueReading() }
         producer.onRetry = { self.retries.failed($0, $1) }
         // Checks the connection first, so that the user learns of an unreachable broker before typing records.
-        session.client.describeCluster(topics: [parser.topic]) { result in
-            if case .failure(let error) = result { return self.session.fail(error) }
-            self.isTopicMissing = (try? result.get())?.topicErrors[self.parser.topic] == .unknownTopicOrPartition
-            guard self.transactions != nil else { return self.beginReading() }
-            self.producer.initTransactions(completion: self.session.orFail { self.beginReading() })
-        }
+        let cluster = try session.call { session.client.describeCluster(topics: [parser.topic], completion: $0) }
+        isTopicMissing = cluster.topicErrors[parser.topic] == .unknownTopicOrPartition
+        if transactions != nil { try session.call(producer.initTransactions) }
+        try session.wait(beginReading).throwUnlessSuccess()
     }
 
-    private func beginReading() {
+    private func beginReading(completion: @escaping (ExitCode) -> Void) {
+        self.completion = completion
         session.onInterrupt = { self.interrupted() }
         if session.terminal.isInputInteractive, !messages.isQuiet {
             if isTopicMissing {
@@ -335,7 +335,7 @@ package final class ProduceRun {
         }
         let isFailure = hasInputFailed || lines.firstLost != nil && !isGivenUp
         if isFailure { TypedLine.discardRest() }
-        session.finish(transactions?.failure ?? (isFailure ? .failure : isInterrupted ? .interrupted : .success))
+        completion?(transactions?.failure ?? (isFailure ? .failure : isInterrupted ? .interrupted : .success))
     }
 
     private var summary: String {

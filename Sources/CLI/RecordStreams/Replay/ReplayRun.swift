@@ -29,16 +29,14 @@ package final class ReplayRun {
     private let decoder: RecordDecoder
     private let target: (topic: String, producer: Producer)?
     private let progress: ProgressLine
-    private let completion: (Outcome) -> Void
     private var outcome: Outcome
 
     /// - Parameter topic: nil for a preview.
     package init(
         _ selection: RecordSelection, _ filter: RecordFilter, isolationLevel: IsolationLevel, to topic: String?,
-        _ session: ClusterSession, completion: @escaping (Outcome) -> Void
+        _ session: ClusterSession
     ) {
         self.session = session
-        self.completion = completion
         decoder = filter.decoder
         search = RecordSearch(selection, filter, isolationLevel: isolationLevel, client: session.client)
         var configuration = ProducerConfiguration()
@@ -51,39 +49,34 @@ package final class ReplayRun {
     }
 
     /// The first interrupt lets the step end, so that it is known what is written. A second one ends the command.
-    package func start() {
+    package func run() throws -> Outcome {
         session.onInterrupt = { [self] in
             outcome.status = .interrupted
             session.onInterrupt = nil
         }
-        step()
+        while outcome.status == .success, !outcome.rest.isEmpty {
+            do {
+                try step()
+            } catch let error as ClientError {
+                progress.clear()
+                session.report(error)
+                if outcome.status == .success { outcome.status = .failure }
+            }
+        }
+        progress.clear()
+        if outcome.status == .success, outcome.unjudged.count > 0 { outcome.status = .failure }
+        return outcome
     }
 
-    private func step() {
-        guard outcome.status == .success, !outcome.rest.isEmpty else {
-            progress.clear()
-            if outcome.status == .success, outcome.unjudged.count > 0 { outcome.status = .failure }
-            return completion(outcome)
-        }
+    private func step() throws {
         guard let target else {
-            return search.step(accept: preview) { [self] result in
-                switch result {
-                case .success(let coverage): add(coverage, rest: coverage.rest.ranges)
-                case .failure(let error): fail(error)
-                }
-                step()
-            }
+            let coverage = try session.call { search.step(accept: preview, completion: $0) }
+            return add(coverage, rest: coverage.rest.ranges)
         }
-        search.replayStep(to: target.topic, by: target.producer) { [self] result in
-            switch result {
-            case .success(let replayed):
-                outcome.matches += replayed.count
-                add(replayed.coverage, rest: replayed.rest)
-                if let error = replayed.failure { fail(error) }
-            case .failure(let error): fail(error)
-            }
-            step()
-        }
+        let replayed = try session.call { search.replayStep(to: target.topic, by: target.producer, completion: $0) }
+        outcome.matches += replayed.count
+        add(replayed.coverage, rest: replayed.rest)
+        if let error = replayed.failure { throw error }
     }
 
     private func add(_ coverage: RecordSearch.Coverage, rest: OffsetRanges) {
@@ -92,12 +85,6 @@ package final class ReplayRun {
         outcome.unjudged.add(coverage.unjudged)
         outcome.rest = rest
         progress.count(outcome.scanned)
-    }
-
-    private func fail(_ error: ClientError) {
-        progress.clear()
-        session.report(error)
-        if outcome.status == .success { outcome.status = .failure }
     }
 
     private func preview(_ record: ConsumedRecord, _ partition: TopicPartition) -> Bool {

@@ -31,14 +31,12 @@ struct AclGrantCommand: ParsableCommand {
     func run() throws {
         let rules = try arguments.newRules(.allow)
         try ClusterSession.run(connection) { session in
-            session.add(rules, output) {
-                if arguments.role == .reader, !arguments.topics.isEmpty, arguments.scope.group.isEmpty {
-                    let command =
-                        "martlet acl grant \(arguments.principal.argumentText.shellWord) reader --group 'NAME'"
-                    session.terminal.writeError("A member of a consumer group also needs: \(session.hint(command))\n")
-                }
-                session.noteIfUnknown(arguments.principal) { session.finish() }
+            try session.add(rules, output)
+            if arguments.role == .reader, !arguments.topics.isEmpty, arguments.scope.group.isEmpty {
+                let command = "martlet acl grant \(arguments.principal.argumentText.shellWord) reader --group 'NAME'"
+                session.terminal.writeError("A member of a consumer group also needs: \(session.hint(command))\n")
             }
+            try session.noteIfUnknown(arguments.principal)
         }
     }
 }
@@ -58,21 +56,18 @@ struct AclDenyCommand: ParsableCommand {
     func run() throws {
         let rules = try arguments.newRules(.deny)
         try ClusterSession.run(connection) { session in
-            session.add(rules, output) { warnOfNoEffect(session) }
+            try session.add(rules, output)
+            try warnOfNoEffect(session)
+            try session.noteIfUnknown(arguments.principal)
         }
     }
 
-    private func warnOfNoEffect(_ session: ClusterSession) {
-        let principal = arguments.principal
-        session.admin.acls.policy { result in
-            if case .success(let policy) = result {
-                if let warning = policy.authorizer.superUserWarning(denying: principal) {
-                    session.terminal.warn(warning)
-                }
-                session.warnIfObserving(policy)
-            }
-            session.noteIfUnknown(principal) { session.finish() }
+    private func warnOfNoEffect(_ session: ClusterSession) throws {
+        guard case .success(let policy) = try session.wait(session.admin.acls.policy) else { return }
+        if let warning = policy.authorizer.superUserWarning(denying: arguments.principal) {
+            session.terminal.warn(warning)
         }
+        session.warnIfObserving(policy)
     }
 }
 
@@ -95,15 +90,13 @@ struct AclRevokeCommand: ParsableCommand {
     func run() throws {
         let rules = try arguments.rules(deny ? .deny : .allow)
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.acls.revoke(rules, completion: $0) }) { revoked in
-                for each in revoked { show(each, session) }
-                let removed = Set(revoked.map(\.rule.canonical))
-                let missing = rules.filter { !removed.contains($0.canonical) }
-                for rule in missing { session.terminal.writeError("there is no rule to \(rule.text.onOneLine)\n") }
-                warnOfRemainingAccess(after: rules, removed: revoked.map(\.rule), session) {
-                    session.finish(missing.isEmpty ? .success : .failure)
-                }
-            }
+            let revoked = try session.call { session.admin.acls.revoke(rules, completion: $0) }
+            for each in revoked { show(each, session) }
+            let removed = Set(revoked.map(\.rule.canonical))
+            let missing = rules.filter { !removed.contains($0.canonical) }
+            for rule in missing { session.terminal.writeError("there is no rule to \(rule.text.onOneLine)\n") }
+            try warnOfRemainingAccess(after: rules, removed: revoked.map(\.rule), session)
+            guard missing.isEmpty else { throw ExitCode.failure }
         }
     }
 
@@ -114,19 +107,16 @@ struct AclRevokeCommand: ParsableCommand {
         session.terminal.warn("a mirror may add this rule again, unless you remove it at the source")
     }
 
-    private func warnOfRemainingAccess(
-        after named: [AclBinding], removed: [AclBinding], _ session: ClusterSession, completion: @escaping () -> Void
-    ) {
-        session.admin.acls.policy { result in
-            // The caller may just have revoked their own permission to read the rules.
-            guard case .success(var policy) = result else { return completion() }
-            if !deny { session.warnIfObserving(policy) }
-            // Kafka's brokers learn of a change a moment after it was made.
-            policy.rules.removeAll { removed.contains($0) }
-            let rulings = named.compactMap(policy.authorizer.remainingAccess(after:))
-            session.warn(rulings.map { "\(arguments.principal) still has access by: \($0)" })
-            completion()
-        }
+    private func warnOfRemainingAccess(after named: [AclBinding], removed: [AclBinding], _ session: ClusterSession)
+        throws
+    {
+        // The caller may just have revoked their own permission to read the rules.
+        guard case .success(var policy) = try session.wait(session.admin.acls.policy) else { return }
+        if !deny { session.warnIfObserving(policy) }
+        // Kafka's brokers learn of a change a moment after it was made.
+        policy.rules.removeAll { removed.contains($0) }
+        let rulings = named.compactMap(policy.authorizer.remainingAccess(after:))
+        session.warn(rulings.map { "\(arguments.principal) still has access by: \($0)" })
     }
 }
 
@@ -149,29 +139,28 @@ struct AclSuggestCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.readPolicy { policy in
-                guard policy.isOfMartlet else {
-                    session.terminal.writeError("error: only brokers of Martlet observe what they would refuse\n")
-                    return session.finish(.failure)
-                }
-                session.admin.acls.suggestions(for: policy, completion: session.orFail { suggest($0, session) })
+            let policy = try session.readPolicy()
+            guard policy.isOfMartlet else {
+                session.terminal.writeError("error: only brokers of Martlet observe what they would refuse\n")
+                throw ExitCode.failure
             }
+            let rules = try session.call { session.admin.acls.suggestions(for: policy, completion: $0) }
+            try suggest(rules, session)
         }
     }
 
-    private func suggest(_ rules: [AclBinding], _ session: ClusterSession) {
+    private func suggest(_ rules: [AclBinding], _ session: ClusterSession) throws {
         if rules.isEmpty { session.terminal.writeError("no rule is missing for what was observed\n") }
         for rule in rules where !rule.isSafeToSuggest {
             session.write(output.choose("# not suggested: \(rule.text.onOneLine)\n", result: "unsafe", of: rule.json))
         }
         let safe = rules.filter(\.isSafeToSuggest)
-        if mode.execute { return session.add(safe, output) { session.finish() } }
+        if mode.execute { return try session.add(safe, output) }
         for rule in safe {
             session.write(
                 output.choose(
                     session.hint("martlet acl grant \(rule.arguments)") + "\n", result: "suggested", of: rule.json))
         }
-        session.finish()
     }
 }
 
@@ -180,15 +169,13 @@ extension ClusterSession {
         if policy.isObserving { terminal.warn(Authorizer.observeModeWarning) }
     }
 
-    /// Adds rules and prints them, or fails the command.
-    fileprivate func add(_ rules: [AclBinding], _ output: OutputOptions, completion: @escaping () -> Void) {
-        admin.acls.create(
-            rules,
-            report: {
-                for rule in $0 {
-                    self.write(output.choose("added: \(rule.text.onOneLine)\n", result: "added", of: rule.json))
-                }
-            },
-            completion: orFail(completion))
+    /// Adds rules and prints them.
+    fileprivate func add(_ rules: [AclBinding], _ output: OutputOptions) throws {
+        func show(_ added: [AclBinding]) {
+            for rule in added {
+                write(output.choose("added: \(rule.text.onOneLine)\n", result: "added", of: rule.json))
+            }
+        }
+        try call { admin.acls.create(rules, report: show, completion: $0) }
     }
 }

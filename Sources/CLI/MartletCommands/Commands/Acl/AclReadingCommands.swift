@@ -24,22 +24,20 @@ struct AclListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.readPolicy { policy in
-                let headings = ["permission", "principal", "operation", "type", "pattern", "host"]
-                var table = TextTable(headings, overflow: .wrap)
-                for rule in policy.rules.sorted()
-                where principal == nil || [principal, .everybody].contains(rule.principal) {
-                    let cells = [
-                        "\(rule.permission)", "\(rule.principal)", rule.operation.name, rule.pattern.type.name,
-                        rule.pattern.text, rule.host.text,
-                    ]
-                    table.append(cells)
-                    if json { session.write(rule.jsonLine) }
-                }
-                if !json, table.isEmpty { session.terminal.writeError("no rules\n") }
-                if !json, !table.isEmpty { session.write(table.fitted) }
-                session.finish()
+            let policy = try session.readPolicy()
+            let headings = ["permission", "principal", "operation", "type", "pattern", "host"]
+            var table = TextTable(headings, overflow: .wrap)
+            for rule in policy.rules.sorted()
+            where principal == nil || [principal, .everybody].contains(rule.principal) {
+                let cells = [
+                    "\(rule.permission)", "\(rule.principal)", rule.operation.name, rule.pattern.type.name,
+                    rule.pattern.text, rule.host.text,
+                ]
+                table.append(cells)
+                if json { session.write(rule.jsonLine) }
             }
+            if !json, table.isEmpty { session.terminal.writeError("no rules\n") }
+            if !json, !table.isEmpty { session.write(table.fitted) }
         }
     }
 }
@@ -74,20 +72,19 @@ struct AclExplainCommand: ParsableCommand {
         let groups = memberOf.map { Principal(type: "Group", name: Name($0)) }
         let requester = Requester(principal, groups: groups, hosts: try scope.hostSpellings())
         try ClusterSession.run(connection) { session in
-            session.readPolicy { policy in
-                let authorizer = policy.authorizer
-                let explanations = resources.map {
-                    AccessExplanation(requester, operation, $0, by: authorizer, isEnforced: !policy.isObserving)
-                }
-                for (resource, explanation) in zip(resources, explanations) {
-                    let object = JSON(members: ["resource": .string("\(resource)")]).merging(explanation.json)
-                    session.write(output.choose(text(explanation, on: resource, session), object: object))
-                }
-                if policy.isObserving, !output.json {
-                    session.write("Nothing is refused while martlet.authorizer.mode is observe.\n")
-                }
-                session.finish(explanations.allSatisfy(\.ruling.isAllowed) ? .success : .failure)
+            let policy = try session.readPolicy()
+            let authorizer = policy.authorizer
+            let explanations = resources.map {
+                AccessExplanation(requester, operation, $0, by: authorizer, isEnforced: !policy.isObserving)
             }
+            for (resource, explanation) in zip(resources, explanations) {
+                let object = JSON(members: ["resource": .string("\(resource)")]).merging(explanation.json)
+                session.write(output.choose(text(explanation, on: resource, session), object: object))
+            }
+            if policy.isObserving, !output.json {
+                session.write("Nothing is refused while martlet.authorizer.mode is observe.\n")
+            }
+            guard explanations.allSatisfy(\.ruling.isAllowed) else { throw ExitCode.failure }
         }
     }
 
@@ -102,14 +99,12 @@ struct AclExplainCommand: ParsableCommand {
 }
 
 extension ClusterSession {
-    /// Reads the policy, or fails the command.
-    func readPolicy(completion: @escaping (AccessPolicy) -> Void) {
-        call(admin.acls.policy) { [self] policy in
-            if !policy.isOfMartlet {
-                terminal.writeError(
-                    "note: the broker's settings are not known, so super users and subjects are left out\n")
-            }
-            completion(policy)
+    /// Reads the policy, and says what it lacks.
+    func readPolicy() throws -> AccessPolicy {
+        let policy = try call(admin.acls.policy)
+        if !policy.isOfMartlet {
+            terminal.writeError("note: the broker's settings are not known, so super users and subjects are left out\n")
         }
+        return policy
     }
 }

@@ -42,19 +42,18 @@ struct ApplyCommand: ParsableCommand {
     }
 
     func run() throws {
-        let input = try ApplyInput(path: file, mayRemove: prune || !allow.isEmpty)
+        var input = try ApplyInput(path: file, mayRemove: prune || !allow.isEmpty)
         let registryClient = input.declarations.schemas.isEmpty ? nil : try registry.client(connection)
         let subjects = try registryClient?.readSubjects(of: input) ?? [:]
         try ClusterSession.run(connection) { session in
             let reader = ClusterStateReader(
                 input: input, subjects: subjects, session: session, settings: connection.settings)
-            session.call({ reader.read(prunes: prune, completion: $0) }) { cluster in
-                var input = input
-                input.findFormerOwners(in: cluster)
-                let plan = Plan(for: input.declarations, in: cluster, prunes: prune)
-                let run = ApplyRun(plan: plan, input: input, session: session, registry: registryClient, output: output)
-                run.start(allowing: Set(allow), mode: mode)
-            }
+            let cluster = try reader.read(prunes: prune)
+            input.findFormerOwners(in: cluster)
+            let plan = Plan(for: input.declarations, in: cluster, prunes: prune)
+            let application = ApplyRun(
+                plan: plan, input: input, session: session, registry: registryClient, output: output)
+            try application.run(allowing: Set(allow), mode: mode)
         }
     }
 }

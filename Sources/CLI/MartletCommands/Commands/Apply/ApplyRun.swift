@@ -20,13 +20,6 @@ final class ApplyRun {
         case check
     }
 
-    private enum State {
-        case validating
-        /// The changes before these are made, and these are requested.
-        case changing(Range<Int>)
-        case ended
-    }
-
     /// What has become of a change, in the words of the output.
     private enum Outcome: String {
         case done, failed, skipped
@@ -39,7 +32,6 @@ final class ApplyRun {
     private let session: ClusterSession
     private let sender: ChangeSender
     private let output: OutputOptions
-    private var state = State.validating
     /// Whether anything stands against the plan. All reasons are printed before the run ends.
     private var isRefused = false
 
@@ -51,31 +43,31 @@ final class ApplyRun {
         sender = ChangeSender(input: input, session: session, registry: registry)
     }
 
-    func start(allowing allowed: Set<Risk>, mode: Mode) {
+    func run(allowing allowed: Set<Risk>, mode: Mode) throws {
         // A run whose plan nobody can see changes nothing.
-        guard showPlan() else { return end(.failure, summary: nil) }
+        guard showPlan() else { throw ExitCode.failure }
         for warning in plan.warnings { session.terminal.warn(input.message(warning.reason, line: warning.line)) }
         for obstacle in plan.obstacles { refuse(input.message(obstacle.reason, line: obstacle.line)) }
         let missing = Risk.allCases.filter(plan.risks.subtracting(allowed).contains)
         if !missing.isEmpty, mode != .check {
             refuse("the plan needs \(missing.map { "--allow \($0.rawValue)" }.joined(separator: " "))")
         }
-        validate(plan.changes.filter(\.action.canBeValidated)[...]) { [self] in
-            if isRefused { return end(.failure, summary: "nothing was changed") }
-            guard mode == .change else { return conclude(mode) }
-            claim(plan.claims[...]) { [self] in conclude(mode) }
+        try validate()
+        if !isRefused, mode == .change { try claim() }
+        if isRefused {
+            summarize("nothing was changed")
+            throw ExitCode.failure
         }
-    }
-
-    private func conclude(_ mode: Mode) {
-        if plan.changes.isEmpty { return end(.success, summary: "the cluster has what the file declares") }
+        if plan.changes.isEmpty { return summarize("the cluster has what the file declares") }
         let changes = counted(plan.changes.count, "change")
         switch mode {
-        case .dryRun: end(.success, summary: "dry run: \(changes) to make")
-        case .check: end(.distinctOutcome, summary: "the cluster differs from the file: \(changes) to make")
+        case .dryRun: summarize("dry run: \(changes) to make")
+        case .check:
+            summarize("the cluster differs from the file: \(changes) to make")
+            throw ExitCode.distinctOutcome
         case .change:
-            session.onInterrupt = { [self] in interrupt() }
-            makeChange(at: 0)
+            try makeChanges()
+            summarize("made \(changes)")
         }
     }
 
@@ -95,19 +87,16 @@ final class ApplyRun {
 
     // MARK: Validating
 
-    private func validate(_ changes: ArraySlice<Change>, completion: @escaping () -> Void) {
-        guard !changes.isEmpty else { return completion() }
-        let batch = changes.firstBatch
-        sender.send(batch, validateOnly: true) { [self] results in
-            if session.hasFinished { return }
+    private func validate() throws {
+        for batch in plan.changes.filter(\.action.canBeValidated).batches {
+            let results = try sender.send(batch, validateOnly: true)
             for (change, result) in zip(batch, results) {
                 guard let error = result.error else { continue }
                 isRefused = true
                 report(error, of: change)
                 // Each further request would wait for its timeout too.
-                if error.isOfConnection { return completion() }
+                if error.isOfConnection { return }
             }
-            validate(changes.dropFirst(batch.count), completion: completion)
         }
     }
 
@@ -119,31 +108,32 @@ final class ApplyRun {
     // MARK: Changing
 
     /// A caller who may only read what the file declares gets no error, since the cluster has it.
-    private func claim(_ claims: ArraySlice<Change>, completion: @escaping () -> Void) {
-        guard let change = claims.first else { return completion() }
-        sender.claim(change.action) { [self] result in
-            if session.hasFinished { return }
-            if case .failure(let error) = result, error.code != .broker(.clusterAuthorizationFailed) {
-                report(error, of: change)
-                return end(.failure, summary: "nothing was changed")
-            }
-            claim(claims.dropFirst(), completion: completion)
+    private func claim() throws {
+        for change in plan.claims {
+            let result = try session.wait { sender.claim(change.action, completion: $0) }
+            guard let error = result.error, error.code != .broker(.clusterAuthorizationFailed) else { continue }
+            isRefused = true
+            return report(error, of: change)
         }
     }
 
-    private func makeChange(at index: Int) {
-        guard index < plan.changes.count else { return endChanges() }
-        let batch = plan.changes[index...].firstBatch
-        state = .changing(batch.indices)
-        sender.send(batch, validateOnly: false) { [self] results in
-            guard case .changing = state else { return }
-            let outcomes = zip(batch, results).map { change, result in outcome(of: change, after: result) }
+    private func makeChanges() throws {
+        for batch in plan.changes.batches {
+            let outcomes = make(batch)
             for (change, outcome) in zip(batch, outcomes) { show(outcome, of: change) }
             guard outcomes.allSatisfy({ $0 == .done }) else {
-                return stop(after: batch.indices, outcomes: outcomes, status: .failure)
+                showStop(after: batch.indices, outcomes: outcomes)
+                throw ExitCode.failure
             }
-            makeChange(at: batch.endIndex)
         }
+    }
+
+    private func make(_ batch: ArraySlice<Change>) -> [Outcome] {
+        guard let results = try? sender.send(batch, validateOnly: false) else {
+            // An interrupt or a refused login has ended the session, which also decides the exit status.
+            return batch.map { _ in .unknown }
+        }
+        return zip(batch, results).map { change, result in outcome(of: change, after: result) }
     }
 
     /// Reports a failure, too.
@@ -155,25 +145,14 @@ final class ApplyRun {
         return error.isInDoubt || hasBrokerGivenUp || change.action.takesSeveralRequests ? .unknown : .failed
     }
 
-    private func endChanges() {
-        state = .ended
-        end(.success, summary: "made \(counted(plan.changes.count, "change"))")
-    }
-
-    private func interrupt() {
-        guard case .changing(let requested) = state else { return }
-        for change in plan.changes[requested] { show(.unknown, of: change) }
-        stop(after: requested, outcomes: requested.map { _ in .unknown }, status: .interrupted)
-    }
-
-    /// Ends the run after the requested changes, since later ones may depend on them: a grant on its denial, for one.
-    private func stop(after requested: Range<Int>, outcomes: [Outcome], status: ExitCode) {
+    /// The run ends after the requested changes, since later ones may depend on them: a grant on its denial, for one.
+    private func showStop(after requested: Range<Int>, outcomes: [Outcome]) {
         for change in plan.changes[requested.upperBound...] { show(.skipped, of: change) }
         let made = requested.lowerBound + outcomes.count { $0 == .done }
         let unknown = outcomes.count { $0 == .unknown }
         let doubt = unknown == 0 ? "" : ", and perhaps \(unknown == 1 ? "one" : grouped(unknown)) more"
         let total = counted(plan.changes.count, "change")
-        end(status, summary: "made \(grouped(made)) of \(total)\(doubt); another run plans the rest")
+        summarize("made \(grouped(made)) of \(total)\(doubt); another run plans the rest")
     }
 
     // MARK: Output
@@ -196,9 +175,7 @@ final class ApplyRun {
         }
     }
 
-    private func end(_ status: ExitCode, summary: String?) {
-        state = .ended
-        if let summary, !output.json { session.write(summary + "\n") }
-        session.finish(status)
+    private func summarize(_ summary: String) {
+        if !output.json { session.write(summary + "\n") }
     }
 }

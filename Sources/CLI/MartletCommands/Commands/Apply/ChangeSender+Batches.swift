@@ -4,6 +4,20 @@ import MartletDeclarations
 import MartletKafkaClientCore
 import MartletKafkaProtocol
 
+extension [Change] {
+    /// The changes in their order, divided into what one request can make.
+    var batches: [ArraySlice<Change>] {
+        var batches: [ArraySlice<Change>] = []
+        var rest = self[...]
+        while !rest.isEmpty {
+            let batch = rest.firstBatch
+            batches.append(batch)
+            rest = rest.dropFirst(batch.count)
+        }
+        return batches
+    }
+}
+
 extension ArraySlice<Change> {
     private static let topicsPerRequest = 200
     /// Well below what a broker accepts in one request, and opens within that request's timeout.
@@ -13,7 +27,7 @@ extension ArraySlice<Change> {
 
     /// The first changes, as far as one request can make them: several new topics, or any one change. New topics do not
     /// depend on each other.
-    var firstBatch: ArraySlice<Change> {
+    fileprivate var firstBatch: ArraySlice<Change> {
         var count = 0
         var partitions = 0
         for change in prefix(Self.topicsPerRequest) {
@@ -44,24 +58,33 @@ extension NewTopic {
 extension ChangeSender {
     typealias Results = [Result<Void, ClientError>]
 
-    /// Sends a `firstBatch`. `completion` gets a result for each change.
-    func send(_ batch: ArraySlice<Change>, validateOnly: Bool, completion: @escaping (Results) -> Void) {
-        guard batch.count > 1 else {
-            return send(batch[batch.startIndex].action, validateOnly: validateOnly) { completion([$0]) }
+    /// Sends one of `batches`, and returns a result for each change.
+    ///
+    /// - Throws: only if the session ends.
+    func send(_ batch: ArraySlice<Change>, validateOnly: Bool) throws -> Results {
+        guard batch.count == 1 else {
+            return try create(batch.compactMap(\.action.newTopic), validateOnly: validateOnly)
         }
-        create(batch.compactMap(\.action.newTopic), validateOnly: validateOnly, completion: completion)
+        do {
+            try send(batch[batch.startIndex].action, validateOnly: validateOnly)
+            return [.success(())]
+        } catch let error as ClientError {
+            return [.failure(error)]
+        }
     }
 
     /// A quota may let only some of the topics pass. The others are sent again for as long as that makes progress.
-    private func create(_ topics: [NewTopic], validateOnly: Bool, completion: @escaping (Results) -> Void) {
-        session.admin.topics.create(topics, validateOnly: validateOnly) { outcomes in
-            var results: Results = outcomes.map { $0.result.map { _ in } }
-            let throttled = results.indices.filter { results[$0].error?.code == .broker(.throttlingQuotaExceeded) }
-            guard !throttled.isEmpty, throttled.count < topics.count else { return completion(results) }
-            create(throttled.map { topics[$0] }, validateOnly: validateOnly) { repeated in
-                for (index, result) in zip(throttled, repeated) { results[index] = result }
-                completion(results)
+    private func create(_ topics: [NewTopic], validateOnly: Bool) throws -> Results {
+        var results = Results(repeating: .success(()), count: topics.count)
+        var pending = Array(topics.indices)
+        while true {
+            let sent = pending.map { topics[$0] }
+            let outcomes = try session.wait {
+                session.admin.topics.create(sent, validateOnly: validateOnly, completion: $0)
             }
+            for (index, outcome) in zip(pending, outcomes) { results[index] = outcome.result.map { _ in } }
+            pending.removeAll { results[$0].error?.code != .broker(.throttlingQuotaExceeded) }
+            if pending.isEmpty || pending.count == sent.count { return results }
         }
     }
 }

@@ -36,60 +36,65 @@ struct ChangeSender {
     /// nil if the file declares no schemas.
     let registry: RegistryClient?
 
-    func send(_ action: Change.Action, validateOnly: Bool, completion: @escaping AdminCompletion<Void>) {
+    func send(_ action: Change.Action, validateOnly: Bool) throws {
         precondition(action.canBeValidated || !validateOnly, "a validation must not make a change")
         let admin = session.admin
-        switch action {
-        case .configureCluster(let edits):
-            admin.settings.alter(
-                of: .brokerDefaults, edits.overrides, validateOnly: validateOnly, completion: completion)
-        case .createTopic(let declared):
-            admin.topics.create([NewTopic(declared)], validateOnly: validateOnly) {
-                completion($0[0].result.map { _ in })
+        func alter(_ owner: SettingsOwner, by edits: [Edit<String>]) throws {
+            try session.call {
+                admin.settings.alter(of: owner, edits.overrides, validateOnly: validateOnly, completion: $0)
             }
-        case .alterSettings(let topic, let edits):
-            admin.settings.alter(of: .topic(topic), edits.overrides, validateOnly: validateOnly, completion: completion)
+        }
+        switch action {
+        case .configureCluster(let edits): try alter(.brokerDefaults, by: edits)
+        case .createTopic(let declared):
+            let outcomes = try session.wait {
+                admin.topics.create([NewTopic(declared)], validateOnly: validateOnly, completion: $0)
+            }
+            _ = try outcomes[0].result.get()
+        case .alterSettings(let topic, let edits): try alter(.topic(topic), by: edits)
         case .addPartitions(let topic, _, let count):
-            admin.topics.createPartitions(of: topic, count: count, validateOnly: validateOnly, completion: completion)
-        case .configureGroup(let group, let edits):
-            admin.settings.alter(of: .group(group), edits.overrides, validateOnly: validateOnly, completion: completion)
+            try session.call {
+                admin.topics.createPartitions(of: topic, count: count, validateOnly: validateOnly, completion: $0)
+            }
+        case .configureGroup(let group, let edits): try alter(.group(group), by: edits)
         case .startGroup(let group, let topic):
-            admin.queues.start(group: group, in: topic) { completion($0.map { _ in }) }
+            _ = try session.call { admin.queues.start(group: group, in: topic, completion: $0) }
         case .deleteQueue(let queue):
             let deletion = QueueDeletion(
                 name: queue.topic, group: queue.group, deadLetterTopic: queue.deadLetterTopic, client: session.client)
-            deletion.run(validateOnly: validateOnly, completion: completion)
+            try session.call { deletion.run(validateOnly: validateOnly, completion: $0) }
         case .setCompatibility(let subject, _, let level):
-            changeRegistry(completion: completion) { try $0.apply(.setCompatibility(level, of: subject)) }
+            try changeRegistry { try $0.apply(.setCompatibility(level, of: subject)) }
         case .registerSchema(let subject):
             guard let schema = input.schemas[subject] else { preconditionFailure("each present subject has a schema") }
-            changeRegistry(completion: completion) { try $0.apply(.register(schema, in: subject)) }
+            try changeRegistry { try $0.apply(.register(schema, in: subject)) }
         case .deleteSubject(let subject):
-            changeRegistry(completion: completion) { _ = try $0.delete(subject, version: nil, permanently: false) }
+            try changeRegistry { _ = try $0.delete(subject, version: nil, permanently: false) }
         case .alterQuota(let entity, let edits):
             let limits = edits.map { (key: $0.name, value: $0.new) }
-            admin.quotas.alter(
-                of: entity.ofClient, limits, owner: input.declarations.owner, validateOnly: validateOnly,
-                completion: completion)
+            try session.call {
+                admin.quotas.alter(
+                    of: entity.ofClient, limits, owner: input.declarations.owner, validateOnly: validateOnly,
+                    completion: $0)
+            }
         case .deleteTopic(let topic):
-            admin.topics.delete([topic]) { completion($0[0].result) }
+            let outcomes = try session.wait { admin.topics.delete([topic], completion: $0) }
+            try outcomes[0].result.get()
         case .setPassword(let user, _):
-            admin.users.setPassword(password(of: user), of: user.text, completion: completion)
+            try session.call { admin.users.setPassword(password(of: user), of: user.text, completion: $0) }
         case .rotatePassword(let user):
-            admin.users.rotatePassword(of: user.text, to: password(of: user), completion: completion)
+            try session.call { admin.users.rotatePassword(of: user.text, to: password(of: user), completion: $0) }
         case .retirePassword(let user):
             // A login does not show which of the two passwords is the declared one. So that one first becomes the present one.
-            let rotated = orFail(completion) { (_: Void) in
-                admin.users.retirePassword(of: user.text, force: false, completion: completion)
-            }
-            admin.users.rotatePassword(of: user.text, to: password(of: user), completion: rotated)
+            try session.call { admin.users.rotatePassword(of: user.text, to: password(of: user), completion: $0) }
+            try session.call { admin.users.retirePassword(of: user.text, force: false, completion: $0) }
         case .deleteUser(let user):
             // The plan has removed the grants one by one.
-            admin.users.delete(user.text, keepingAcls: true) { completion($0.map { _ in }) }
+            _ = try session.call { admin.users.delete(user.text, keepingAcls: true, completion: $0) }
         case .addRule(let rule):
-            admin.acls.create([rule], owner: input.declarations.owner, completion: completion)
+            try session.call { admin.acls.create([rule], owner: input.declarations.owner, completion: $0) }
         case .removeRule(let rule):
-            admin.acls.delete([rule]) { completion($0.map { _ in }) }
+            _ = try session.call { admin.acls.delete([rule], completion: $0) }
         }
     }
 
@@ -115,15 +120,15 @@ struct ChangeSender {
         return password
     }
 
-    /// The registry's client blocks. The completion waits for the event loop, so that Ctrl-C works between two changes.
-    private func changeRegistry(completion: @escaping AdminCompletion<Void>, _ change: (RegistryClient) throws -> Void)
-    {
+    /// The registry's client blocks. The event loop runs after it, so that Ctrl-C works between two changes.
+    private func changeRegistry(_ change: (RegistryClient) throws -> Void) throws {
         guard let registry else { preconditionFailure("a file with schemas has a registry") }
         let result = Result { try change(registry) }.mapError { error in
             let failure = error as? SchemaFailure ?? SchemaFailure("\(error)")
             return ClientError(.broker(.invalidRequest), failure.singleLine, isInDoubt: failure.isInDoubt)
         }
-        session.eventLoop.schedule(after: .milliseconds(1)) { completion(result) }
+        try session.sleep(for: .milliseconds(1))
+        try result.get()
     }
 }
 

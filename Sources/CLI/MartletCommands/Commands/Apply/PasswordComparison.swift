@@ -28,10 +28,7 @@ final class PasswordComparison {
     }
 
     /// Compares the passwords of those users who have both a stored and a declared one. It fails if a connection does.
-    func compare(
-        storedFor stored: [Name: DescribedUser],
-        completion: @escaping AdminCompletion<[Name: ClusterState.Password]>
-    ) {
+    func compare(storedFor stored: [Name: DescribedUser]) throws -> [Name: ClusterState.Password] {
         var results: [Name: ClusterState.Password] = [:]
         var logins: [(user: Name, password: String, mechanism: ScramMechanism)] = []
         for (user, password) in declared.sorted(by: { $0.key < $1.key }) {
@@ -46,41 +43,21 @@ final class PasswordComparison {
                 logins += mechanisms.map { (user, password, $0) }
             }
         }
-
-        var remaining = logins[...]
-        func logInNext() {
-            remaining = remaining.drop { !mechanisms.contains($0.mechanism) || results[$0.user] == .different }
-            guard let login = remaining.popFirst() else {
-                return askBroker(completing: results, stored: stored, completion: completion)
+        for login in logins where mechanisms.contains(login.mechanism) && results[login.user] != .different {
+            switch try logIn(with: .scram(login.mechanism, user: login.user.text, password: login.password)) {
+            case .accepted: results[login.user] = .same
+            case .wrongPassword: results[login.user] = .different
+            case .notOffered: mechanisms.removeAll { $0 == login.mechanism }
             }
-            let ended = orFail(completion) { [self] (outcome: Login) in
-                switch outcome {
-                case .accepted: results[login.user] = .same
-                case .wrongPassword: results[login.user] = .different
-                case .notOffered: mechanisms.removeAll { $0 == login.mechanism }
-                }
-                logInNext()
-            }
-            logIn(with: .scram(login.mechanism, user: login.user.text, password: login.password), completion: ended)
         }
-        logInNext()
-    }
-
-    private func askBroker(
-        completing known: [Name: ClusterState.Password], stored: [Name: DescribedUser],
-        completion: @escaping AdminCompletion<[Name: ClusterState.Password]>
-    ) {
-        var results = known
-        let unknown = known.filter { $0.value == .unknown }.keys.sorted()
-        let finished = orFail(completion) { (_: Void) in completion(.success(results)) }
-        session.client.changeEach(unknown, completion: finished) { [self] user, next in
-            guard let password = declared[user], let described = stored[user] else { return next(.success(())) }
-            let compared = orFail(next) { (isSame: Bool?) in
-                if let isSame { results[user] = isSame ? .same : .different }
-                next(.success(()))
+        for user in results.filter({ $0.value == .unknown }).keys.sorted() {
+            guard let password = declared[user], let described = stored[user] else { continue }
+            let isSame = try session.call {
+                session.admin.users.hasPassword(password, user: user.text, stored: described, completion: $0)
             }
-            session.admin.users.hasPassword(password, user: user.text, stored: described, completion: compared)
+            if let isSame { results[user] = isSame ? .same : .different }
         }
+        return results
     }
 
     /// Whether the session itself has logged in as this user with another password, which holds for PLAIN too.
@@ -94,18 +71,16 @@ final class PasswordComparison {
         }
     }
 
-    private func logIn(with credentials: SaslCredentials, completion: @escaping AdminCompletion<Login>) {
+    private func logIn(with credentials: SaslCredentials) throws -> Login {
         let loop = session.loop.secured(by: security.loggingIn(by: .password(credentials), extensions: .none))
         let client = Client(loop: loop, configuration: session.client.configuration, seed: .random(in: 0 ... .max))
-        client.describeCluster(topics: []) { result in
-            client.close()
-            switch result {
-            case .success: completion(.success(.accepted))
-            case .failure(let error) where error.code == .refused:
-                // With these words both Kafka and Martlet turn credentials down.
-                completion(.success(error.message.contains("Authentication failed") ? .wrongPassword : .notOffered))
-            case .failure(let error): completion(.failure(error))
-            }
+        defer { client.close() }
+        do {
+            _ = try session.call { client.describeCluster(topics: [], completion: $0) }
+            return .accepted
+        } catch let error as ClientError where error.code == .refused {
+            // With these words both Kafka and Martlet turn credentials down.
+            return error.message.contains("Authentication failed") ? .wrongPassword : .notOffered
         }
     }
 }

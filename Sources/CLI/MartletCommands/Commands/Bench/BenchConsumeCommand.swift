@@ -45,10 +45,11 @@ struct BenchConsumeCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            let bench = session.bench(json: json)
-            let settings = ConsumeBench.Settings(
-                records: records, size: size, producer: producerConfiguration, consumer: consumerConfiguration)
-            ConsumeBench(bench, BenchTopic(bench, topic), settings).start()
+            try session.runBenchmark(json: json) { bench in
+                let settings = ConsumeBench.Settings(
+                    records: records, size: size, producer: producerConfiguration, consumer: consumerConfiguration)
+                ConsumeBench(bench, BenchTopic(bench, topic), settings).start()
+            }
         }
     }
 

@@ -34,10 +34,11 @@ struct BenchLatencyCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            let bench = session.bench(json: json)
-            let topic = BenchTopic(bench, topic)
-            let load = load.load(linger: 0, metadataTimeout: connection.timeout)
-            topic.open { topic.offsets(.latest) { LatencyBench(bench, topic, load).start($0) } }
+            try session.runBenchmark(json: json) { bench in
+                let topic = BenchTopic(bench, topic)
+                let load = load.load(linger: 0, metadataTimeout: connection.timeout)
+                topic.open { topic.offsets(.latest) { LatencyBench(bench, topic, load).start($0) } }
+            }
         }
     }
 }

@@ -5,18 +5,20 @@ import MartletCommandSession
 import MartletPlainText
 
 extension ClusterSession {
-    /// A session for a benchmark, which prints what that reports and ends the command with it.
-    func bench(json: Bool) -> BenchSession {
-        BenchSession(
-            client: client, eventLoop: eventLoop, measuresProgress: !json, report: { self.show($0, json: json) },
-            finish: { outcome in
-                switch outcome {
-                case .success: self.finish()
-                case .failure: self.finish(.failure)
-                case .interrupted: self.finish(.interrupted)
-                case .notStarted(let error): self.fail(error)
-                }
-            })
+    /// Waits for the benchmark that `start` begins, and prints what it reports.
+    func runBenchmark(json: Bool, _ start: (BenchSession) -> Void) throws {
+        let outcome = try wait { (completion: @escaping (BenchSession.Outcome) -> Void) in
+            start(
+                BenchSession(
+                    client: client, eventLoop: eventLoop, measuresProgress: !json,
+                    report: { self.show($0, json: json) }, finish: completion))
+        }
+        switch outcome {
+        case .success: break
+        case .failure: throw ExitCode.failure
+        case .interrupted: throw ExitCode.interrupted
+        case .notStarted(let error): throw error
+        }
     }
 
     private func show(_ event: BenchSession.Event, json: Bool) {

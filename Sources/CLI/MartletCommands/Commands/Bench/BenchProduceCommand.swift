@@ -29,10 +29,11 @@ struct BenchProduceCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            let bench = session.bench(json: json)
-            let topic = BenchTopic(bench, topic)
-            let load = load.load(linger: BenchProduceCommand.standardLinger, metadataTimeout: connection.timeout)
-            topic.open { ProduceBench(bench, topic, load).start() }
+            try session.runBenchmark(json: json) { bench in
+                let topic = BenchTopic(bench, topic)
+                let load = load.load(linger: BenchProduceCommand.standardLinger, metadataTimeout: connection.timeout)
+                topic.open { ProduceBench(bench, topic, load).start() }
+            }
         }
     }
 }

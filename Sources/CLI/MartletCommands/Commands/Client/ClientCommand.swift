@@ -41,14 +41,13 @@ struct ClientDescribeCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            let described = session.requiringClientReports { (report: ClientReport) in
-                session.show(report, json: output.json)
-                if !output.json, report.state == .unwatched {
-                    session.write("'\(session.hint("martlet client watch CLIENT-ID"))' watches it.\n")
-                }
-                session.finish(lacking: report.problems)
+            let admin = ClientAdmin(client: session.client, clientID: clientID)
+            let report = try session.callForClientReports(admin.describe)
+            session.show(report, json: output.json)
+            if !output.json, report.state == .unwatched {
+                session.write("'\(session.hint("martlet client watch CLIENT-ID"))' watches it.\n")
             }
-            ClientAdmin(client: session.client, clientID: clientID).describe(completion: described)
+            try session.failIfIncomplete(because: report.problems)
         }
     }
 }
@@ -67,12 +66,10 @@ struct ClientUnwatchCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            let ended = session.requiringClientReports { (_: Void) in
-                let text = "The client is not watched any more.\n"
-                session.write(output.choose(text, result: "unwatched", ["clientId": .string(clientID)]))
-                session.finish()
-            }
-            ClientAdmin(client: session.client, clientID: clientID).unwatch(completion: ended)
+            let admin = ClientAdmin(client: session.client, clientID: clientID)
+            try session.callForClientReports(admin.unwatch)
+            let text = "The client is not watched any more.\n"
+            session.write(output.choose(text, result: "unwatched", ["clientId": .string(clientID)]))
         }
     }
 }

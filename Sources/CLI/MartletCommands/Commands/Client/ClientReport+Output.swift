@@ -7,15 +7,12 @@ import MartletPlainText
 import MartletServerAdmin
 
 extension ClusterSession {
-    /// Returns a completion that continues with `body`, or fails the command. It explains what Kafka's brokers lack.
-    func requiringClientReports<Value>(_ body: @escaping (Value) -> Void) -> AdminCompletion<Value> {
-        { [self] result in
-            switch result {
-            case .success(let value): body(value)
-            case .failure(let error) where error.code == .unsupportedVersion:
-                refuse("these brokers do not report their clients", nil)
-            case .failure(let error): fail(error)
-            }
+    /// Like `call`, but it explains what Kafka's brokers lack.
+    func callForClientReports<Value>(_ operation: (@escaping AdminCompletion<Value>) -> Void) throws -> Value {
+        do {
+            return try call(operation)
+        } catch let error as ClientError where error.code == .unsupportedVersion {
+            throw CommandFailure("these brokers do not report their clients")
         }
     }
 

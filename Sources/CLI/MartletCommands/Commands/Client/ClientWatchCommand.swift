@@ -44,33 +44,29 @@ struct ClientWatchCommand: ParsableCommand {
     func run() throws {
         try ClusterSession.run(connection) { session in
             let admin = ClientAdmin(client: session.client, clientID: clientID)
-            let begun = session.requiringClientReports { (_: Void) in
-                guard detach else { return follow(admin, session: session, isFirst: true) }
-                session.write(
-                    output.choose(
-                        "The client is watched for \(Waiting.text(durationMs)).\n", result: "watched", of: nil))
-                session.finish()
-            }
-            admin.watch(forMs: durationMs, completion: begun)
+            try session.callForClientReports { admin.watch(forMs: durationMs, completion: $0) }
+            guard detach else { return try follow(admin, session: session) }
+            session.write(
+                output.choose("The client is watched for \(Waiting.text(durationMs)).\n", result: "watched", of: nil))
         }
     }
 
     /// Prints reports until the watch has ended.
-    private func follow(_ admin: ClientAdmin, session: ClusterSession, isFirst: Bool) {
-        let described = session.requiringClientReports { (report: ClientReport) in
+    private func follow(_ admin: ClientAdmin, session: ClusterSession) throws {
+        var isFirst = true
+        while true {
+            let report = try session.callForClientReports(admin.describe)
             let isLast = report.watchRemainingMs == nil || once && report.state != .waiting
             if isLast || !once {
                 if !isFirst, !once, !output.json { session.write("\n") }
                 let isStillRead = session.show(report, json: output.json)
-                if isLast || !isStillRead { return session.finish(lacking: report.problems) }
+                if isLast || !isStillRead { return try session.failIfIncomplete(because: report.problems) }
                 session.warn(report.problems)
             } else if isFirst {
                 session.terminal.writeError("\(report.status)\n")
             }
-            session.eventLoop.schedule(after: .seconds(once ? 1 : 5)) {
-                follow(admin, session: session, isFirst: false)
-            }
+            isFirst = false
+            try session.sleep(for: .seconds(once ? 1 : 5))
         }
-        admin.describe(completion: described)
     }
 }

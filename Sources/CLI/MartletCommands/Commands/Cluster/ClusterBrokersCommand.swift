@@ -33,30 +33,27 @@ struct ClusterBrokersCommand: ParsableCommand {
 
     func run() throws {
         guard wait else { return try ClusterSession.run(connection, show) }
-        try RepeatedCheck.run(connection, repeats: true) { cluster, completion in
-            cluster.checkCompleteness(completion: completion)
-        } completion: { session, answer in
-            if answer.obstacles.isEmpty { return show(session) }
-            session.refuse(
-                "the time is up: \(answer.reasons.joined(separator: "; "))",
-                "'\(session.hint("martlet doctor"))' says more.")
+        try RepeatedCheck.inSession(connection, repeats: true) { check in
+            let session = check.session
+            let answer = try check.run(session.admin.cluster.checkCompleteness)
+            guard answer.obstacles.isEmpty else {
+                throw CommandFailure(
+                    "the time is up: \(answer.reasons.joined(separator: "; "))",
+                    advice: "'\(session.hint("martlet doctor"))' says more.")
+            }
+            try show(session)
         }
     }
 
     /// Versions and maintenance are left out if the brokers do not tell them.
-    private func show(_ session: ClusterSession) {
-        session.call(session.admin.cluster.layout) { layout in
-            session.admin.cluster.check(CheckClusterRequest()) { check in
-                BalancerAdmin(client: session.client).brokersInMaintenance { maintained in
-                    guard !session.hasFinished else { return }
-                    let rows = layout.brokerSummaries.map {
-                        BrokerRow($0, check: try? check.get(), inMaintenance: try? maintained.get())
-                    }
-                    session.write(json ? rows.jsonLines : table(of: rows).fitted)
-                    session.finish()
-                }
-            }
+    private func show(_ session: ClusterSession) throws {
+        let layout = try session.call(session.admin.cluster.layout)
+        let check = try session.wait { session.admin.cluster.check(CheckClusterRequest(), completion: $0) }
+        let maintained = try session.wait(BalancerAdmin(client: session.client).brokersInMaintenance)
+        let rows = layout.brokerSummaries.map {
+            BrokerRow($0, check: try? check.get(), inMaintenance: try? maintained.get())
         }
+        session.write(json ? rows.jsonLines : table(of: rows).fitted)
     }
 
     private func table(of rows: [BrokerRow]) -> TextTable {

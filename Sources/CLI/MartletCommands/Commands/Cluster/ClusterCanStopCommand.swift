@@ -35,11 +35,11 @@ struct ClusterCanStopCommand: ParsableCommand {
 
     func run() throws {
         let request = CheckClusterRequest(machine: machine, allowsDowntime: allowDowntime)
-        try RepeatedCheck.run(connection, repeats: wait) { cluster, completion in
-            cluster.check(request, completion: completion)
-        } completion: { session, answer in
+        try RepeatedCheck.inSession(connection, repeats: wait) { check in
+            let session = check.session
+            let answer = try check.run { session.admin.cluster.check(request, completion: $0) }
             session.write(json ? "\(object(of: answer))\n" : text(of: answer))
-            session.finish(answer.obstacles.isEmpty ? .success : .failure)
+            guard answer.obstacles.isEmpty else { throw ExitCode.failure }
         }
     }
 

@@ -25,7 +25,8 @@ struct ClusterCancelCommand: ParsableCommand {
     func run() throws {
         try ClusterSession.run(connection) { session in
             let cancellation = ReassignmentCancellation(of: topics, client: session.client) { show($0, session) }
-            session.call(cancellation.start) { finish($0, session) }
+            let outcome = try session.call(cancellation.start)
+            try conclude(outcome, session)
         }
     }
 
@@ -39,13 +40,12 @@ struct ClusterCancelCommand: ParsableCommand {
         }
     }
 
-    private func finish(_ outcome: ReassignmentCancellation.Outcome, _ session: ClusterSession) {
+    private func conclude(_ outcome: ReassignmentCancellation.Outcome, _ session: ClusterSession) throws {
         switch outcome {
-        case .impossible(let error): session.refuse(error.reason, error.advice)
+        case .impossible(let error): throw CommandFailure(error.reason, advice: error.advice)
         case .nothingMoving:
             session.write(output.choose("no partition is moving\n", result: "unchanged"))
-            session.finish()
-        case .finished(let hadFailures): session.finish(hadFailures ? .failure : .success)
+        case .finished(let hadFailures): if hadFailures { throw ExitCode.failure }
         }
     }
 }

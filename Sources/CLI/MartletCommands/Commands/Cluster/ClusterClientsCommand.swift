@@ -29,23 +29,22 @@ struct ClusterClientsCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection.withReservedRoom) { session in
-            session.admin.usage.clients(of: topic, withInternal: self.internal) { result in
-                switch result {
-                case .failure(let error) where error.code == .unsupportedVersion:
-                    session.refuse(
-                        "these brokers do not report their clients",
-                        "'\(session.hint("martlet group describe"))' shows the members of groups.")
-                case .failure(let error): session.fail(error)
-                case .success(let all):
-                    let clients = all.items.busiestFirst
-                    session.write(output.json ? clients.jsonLines : TextTable(clients: clients).fitted)
-                    if !output.json, !clients.idsWithSmallBatches.isEmpty {
-                        let command = session.hint("martlet client describe CLIENT-ID")
-                        session.terminal.warn("\(named(clients.idsWithSmallBatches)): small batches; see '\(command)'")
-                    }
-                    session.finish(lacking: all.problems)
-                }
+            let result = try session.wait {
+                session.admin.usage.clients(of: topic, withInternal: self.internal, completion: $0)
             }
+            if case .failure(let error) = result, error.code == .unsupportedVersion {
+                throw CommandFailure(
+                    "these brokers do not report their clients",
+                    advice: "'\(session.hint("martlet group describe"))' shows the members of groups.")
+            }
+            let all = try result.get()
+            let clients = all.items.busiestFirst
+            session.write(output.json ? clients.jsonLines : TextTable(clients: clients).fitted)
+            if !output.json, !clients.idsWithSmallBatches.isEmpty {
+                let command = session.hint("martlet client describe CLIENT-ID")
+                session.terminal.warn("\(named(clients.idsWithSmallBatches)): small batches; see '\(command)'")
+            }
+            try session.failIfIncomplete(because: all.problems)
         }
     }
 

@@ -28,32 +28,28 @@ struct ClusterDemoteCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.cluster.describeBrokers) { brokers in
-                guard let broker = brokers.first(where: { $0.id == node }) else {
-                    return session.refuse("there is no broker \(node)", "'martlet cluster brokers' shows all.")
-                }
-                session.call({ session.admin.cluster.alterDemotion(of: node, isDemoted: !undo, completion: $0) }) { _ in
-                    if undo { showEnd(of: broker.demotion, session) } else { showDemotion(among: brokers, session) }
-                }
+            let brokers = try session.call(session.admin.cluster.describeBrokers)
+            guard let broker = brokers.first(where: { $0.id == node }) else {
+                throw CommandFailure("there is no broker \(node)", advice: "'martlet cluster brokers' shows all.")
             }
+            try session.call { session.admin.cluster.alterDemotion(of: node, isDemoted: !undo, completion: $0) }
+            if undo { showEnd(of: broker.demotion, session) } else { try showDemotion(among: brokers, session) }
         }
     }
 
-    private func showDemotion(among brokers: [RegisteredBroker], _ session: ClusterSession) {
-        session.call({ session.admin.cluster.remainingRoles(of: node, among: brokers, completion: $0) }) { roles in
-            let undoing = session.hint("martlet cluster demote \(node) --undo")
-            let lines = ["demoted broker \(node)"] + roles.sentences + ["To end the demotion: \(undoing)"]
-            let subject = JSON(members: ["broker": .integer(node)]).merging(roles.json)
-            session.write(output.choose(lines.joined(separator: "\n") + "\n", result: "demoted", of: subject))
-            session.finish()
-        }
+    private func showDemotion(among brokers: [RegisteredBroker], _ session: ClusterSession) throws {
+        let roles = try session.call { session.admin.cluster.remainingRoles(of: node, among: brokers, completion: $0) }
+        let undoing = session.hint("martlet cluster demote \(node) --undo")
+        let lines = ["demoted broker \(node)"] + roles.sentences + ["To end the demotion: \(undoing)"]
+        let subject = JSON(members: ["broker": .integer(node)]).merging(roles.json)
+        session.write(output.choose(lines.joined(separator: "\n") + "\n", result: "demoted", of: subject))
     }
 
     private func showEnd(of demotion: BrokerDemotion?, _ session: ClusterSession) {
         guard let demotion else {
             session.write(
                 output.choose("broker \(node) is not demoted\n", result: "unchanged", ["broker": .integer(node)]))
-            return session.finish()
+            return
         }
         var text = """
             ended the demotion of broker \(node)
@@ -63,6 +59,5 @@ struct ClusterDemoteCommand: ParsableCommand {
             """
         if demotion.isAutomatic { text += "If it still has its symptom, the cluster demotes it again.\n" }
         session.write(output.choose(text, result: "ended", ["broker": .integer(node)]))
-        session.finish()
     }
 }

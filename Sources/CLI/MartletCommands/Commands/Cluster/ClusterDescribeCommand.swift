@@ -26,14 +26,11 @@ struct ClusterDescribeCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.cluster.describe) { show($0, session) }
+            let report = try session.call(session.admin.cluster.describe)
+            session.write(json ? report.jsonLine : report.text(session.terminal.outputStyle))
+            for problem in report.problems { session.report(problem) }
+            guard report.problems.isEmpty else { throw ExitCode.failure }
         }
-    }
-
-    private func show(_ report: ClusterDescription, _ session: ClusterSession) {
-        session.write(json ? report.jsonLine : report.text(session.terminal.outputStyle))
-        for problem in report.problems { session.report(problem) }
-        session.finish(report.problems.isEmpty ? .success : .failure)
     }
 }
 

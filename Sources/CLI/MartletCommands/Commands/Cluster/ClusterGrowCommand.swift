@@ -31,15 +31,13 @@ struct ClusterGrowCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.cluster.grow(store: store, completion: $0) }) { outcome in
-                switch outcome {
-                case .alreadyCluster(let count):
-                    session.refuse("there are \(count) brokers: this is a cluster already", nil)
-                case .grown(let broker):
-                    session.write(
-                        output.choose(advice(after: broker, session), result: "grown", ["broker": .integer(broker)]))
-                    session.finish()
-                }
+            let outcome = try session.call { session.admin.cluster.grow(store: store, completion: $0) }
+            switch outcome {
+            case .alreadyCluster(let count):
+                throw CommandFailure("there are \(count) brokers: this is a cluster already")
+            case .grown(let broker):
+                session.write(
+                    output.choose(advice(after: broker, session), result: "grown", ["broker": .integer(broker)]))
             }
         }
     }

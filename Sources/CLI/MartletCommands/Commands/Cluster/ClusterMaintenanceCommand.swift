@@ -31,23 +31,20 @@ struct ClusterMaintenanceCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.cluster.describeBrokers) { brokers in
-                // A broker may have been removed from the cluster during its maintenance.
-                guard end || brokers.contains(where: { $0.id == node }) else {
-                    return session.refuse("there is no broker \(node)", "'martlet cluster brokers' shows all.")
-                }
-                setMaintenance(session)
+            let brokers = try session.call(session.admin.cluster.describeBrokers)
+            // A broker may have been removed from the cluster during its maintenance.
+            guard end || brokers.contains(where: { $0.id == node }) else {
+                throw CommandFailure("there is no broker \(node)", advice: "'martlet cluster brokers' shows all.")
             }
+            try setMaintenance(session)
         }
     }
 
-    private func setMaintenance(_ session: ClusterSession) {
+    private func setMaintenance(_ session: ClusterSession) throws {
         let balancer = BalancerAdmin(client: session.client)
-        session.call({ balancer.setMaintenance(of: node, isInMaintenance: !end, completion: $0) }) { _ in
-            let text = end ? "the maintenance of broker \(node) has ended\n" : "broker \(node) is in maintenance\n"
-            session.write(
-                output.choose(text, result: "changed", ["broker": .integer(node), "maintenance": .bool(!end)]))
-            session.finish()
-        }
+        try session.call { balancer.setMaintenance(of: node, isInMaintenance: !end, completion: $0) }
+        let text = end ? "the maintenance of broker \(node) has ended\n" : "broker \(node) is in maintenance\n"
+        session.write(
+            output.choose(text, result: "changed", ["broker": .integer(node), "maintenance": .bool(!end)]))
     }
 }

@@ -64,7 +64,8 @@ struct ClusterRecoverCommand: ParsableCommand {
         guard files.isEmpty else { return try recoverFromFiles() }
         try ClusterSession.run(connection) { session in
             let recovery = OnlineRecovery(from: from, isDryRun: dryRun, client: session.client) { show($0, session) }
-            session.call(recovery.start) { finish($0, session) }
+            let outcome = try session.call(recovery.start)
+            try conclude(outcome, session)
         }
     }
 
@@ -108,28 +109,28 @@ struct ClusterRecoverCommand: ParsableCommand {
         }
     }
 
-    private func finish(_ outcome: OnlineRecovery.Outcome, _ session: ClusterSession) {
+    private func conclude(_ outcome: OnlineRecovery.Outcome, _ session: ClusterSession) throws {
         switch outcome {
         case .unreachable(let error):
-            session.refuse(
+            throw CommandFailure(
                 "no broker responds: \(error)",
-                "If none runs, give this command the file that 'martlet cluster export' writes for each broker.")
-        case .noSource: session.refuse(from.map { "there is no running broker \($0)" } ?? "no broker responds", nil)
+                advice: "If none runs, give this command the file that 'martlet cluster export' writes for each broker."
+            )
+        case .noSource: throw CommandFailure(from.map { "there is no running broker \($0)" } ?? "no broker responds")
         case .uncertainSource(let source):
-            session.refuse(
+            throw CommandFailure(
                 "a broker that does not respond may have newer metadata",
-                "If it has stopped, go on without it: \(session.hint("martlet cluster recover --from \(source)"))")
+                advice:
+                    "If it has stopped, go on without it: \(session.hint("martlet cluster recover --from \(source)"))")
         case .wouldStore(let source):
             session.write(
                 output.choose(
                     "etcd has lost metadata: broker \(source) would store its own there\n", result: "planned",
                     ["broker": .integer(source)]))
-            session.finish()
         case .lagging(let broker):
-            session.refuse("broker \(broker) does not follow the metadata yet", "Its log says why.")
+            throw CommandFailure("broker \(broker) does not follow the metadata yet", advice: "Its log says why.")
         case .recovered:
             session.write(output.choose("the brokers follow the metadata in etcd again\n", result: "recovered"))
-            session.finish()
         }
     }
 }

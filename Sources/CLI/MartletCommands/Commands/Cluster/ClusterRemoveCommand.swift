@@ -22,17 +22,15 @@ struct ClusterRemoveCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.cluster.remove(broker: node, completion: $0) }) { removal in
-                switch removal {
-                case .hasPartitions(let count):
-                    session.refuse(
-                        "broker \(node) has \(counted(count, "partition"))",
-                        "Move them to other brokers first: \(session.hint("martlet cluster drain \(node)"))")
-                case .removed:
-                    session.write(
-                        output.choose("removed broker \(node)\n", result: "removed", ["broker": .integer(node)]))
-                    session.finish()
-                }
+            let removal = try session.call { session.admin.cluster.remove(broker: node, completion: $0) }
+            switch removal {
+            case .hasPartitions(let count):
+                throw CommandFailure(
+                    "broker \(node) has \(counted(count, "partition"))",
+                    advice: "Move them to other brokers first: \(session.hint("martlet cluster drain \(node)"))")
+            case .removed:
+                session.write(
+                    output.choose("removed broker \(node)\n", result: "removed", ["broker": .integer(node)]))
             }
         }
     }

@@ -35,12 +35,11 @@ struct ClusterSetFeaturesCommand: ParsableCommand {
     func run() throws {
         let levels = try parseLevels()
         try ClusterSession.run(connection) { session in
-            let changed = session.orFail { (_: Void) in
-                report(levels, session: session)
-                session.finish()
+            try session.call {
+                session.admin.cluster.updateFeatures(
+                    to: levels, isDowngrade: downgrade, validateOnly: dryRun, completion: $0)
             }
-            session.admin.cluster.updateFeatures(
-                to: levels, isDowngrade: downgrade, validateOnly: dryRun, completion: changed)
+            report(levels, session: session)
         }
     }
 

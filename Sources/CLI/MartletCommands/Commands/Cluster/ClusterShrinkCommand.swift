@@ -27,66 +27,70 @@ struct ClusterShrinkCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.cluster.formatLevel) { level in
-                shrink(in: session, at: level, confirms: plan.confirmsReplicas(at: level))
+            let level = try session.call(session.admin.cluster.formatLevel)
+            var step = try findStep(in: session, confirms: plan.confirmsReplicas(at: level))
+            while true {
+                let ending = try take(step, in: session, at: level)
+                if ending == .done { return }
+                step = try findStep(in: session, confirms: false)
             }
         }
     }
 
     /// - Parameter confirms: whether to keep the partitions that are only on the staying broker from growing to the others.
-    private func shrink(in session: ClusterSession, at level: FormatLevel, confirms: Bool) {
-        session.call(session.admin.cluster.layout) { layout in
-            let step = ShrinkStep(layout, keeping: to)
-            guard confirms, step.leavesOthersRunning else { return take(step, in: session, at: level) }
-            let staying = ReassignmentPlan(layout, keepingOnly: to)
-            session.confirm(staying, planAgain: { shrink(in: session, at: level, confirms: false) }) {
-                take(step, in: session, at: level)
-            }
-        }
+    private func findStep(in session: ClusterSession, confirms: Bool) throws -> ShrinkStep {
+        let layout = try session.call(session.admin.cluster.layout)
+        let step = ShrinkStep(layout, keeping: to)
+        guard confirms, step.leavesOthersRunning else { return step }
+        let mayHaveChanged = try session.confirm(ReassignmentPlan(layout, keepingOnly: to))
+        guard mayHaveChanged else { return step }
+        return ShrinkStep(try session.call(session.admin.cluster.layout), keeping: to)
     }
 
-    private func take(_ step: ShrinkStep, in session: ClusterSession, at level: FormatLevel) {
+    private func take(_ step: ShrinkStep, in session: ClusterSession, at level: FormatLevel) throws
+        -> ReassignmentRun.Ending
+    {
         switch step {
         case .brokerNotRunning:
-            session.refuse("there is no running broker \(to)", "'martlet cluster brokers' shows all.")
+            throw CommandFailure("there is no running broker \(to)", advice: "'martlet cluster brokers' shows all.")
         case .brokerDemoted:
-            session.refuse(
+            throw CommandFailure(
                 "broker \(to) is demoted, so its replicas cannot get in sync",
-                "Keep another broker, or end the demotion: \(session.hint("martlet cluster demote \(to) --undo"))")
+                advice:
+                    "Keep another broker, or end the demotion: \(session.hint("martlet cluster demote \(to) --undo"))")
         case .movePartitions(let moves):
-            ReassignmentRun.run(
+            return try ReassignmentRun.run(
                 moves, session, at: level, options: plan,
-                conclusion: "broker \(to) has all partitions. Stop the other brokers, then run the command again",
-                planAgain: { shrink(in: session, at: level, confirms: false) })
+                conclusion: "broker \(to) has all partitions. Stop the other brokers, then run the command again")
         case .stopBrokers(let brokers):
             let running = brokers.map { "\($0)" }.joined(separator: ", ")
-            session.refuse("other brokers still run: \(running)", "Stop them, then run the command again.")
+            throw CommandFailure(
+                "other brokers still run: \(running)", advice: "Stop them, then run the command again.")
         case .removeBrokers where plan.dryRun:
             session.write(
                 plan.output.choose(
                     "no partition has to move: broker \(to) can be alone\n", result: "planned", ["broker": .integer(to)]
                 ))
-            session.finish()
-        case .removeBrokers(let brokers): remove(brokers, session)
+        case .removeBrokers(let brokers): try remove(brokers, session)
         }
+        return .done
     }
 
-    private func remove(_ brokers: [Int32], _ session: ClusterSession) {
-        let shrunk = session.orFail { (_: Void) in
+    private func remove(_ brokers: [Int32], _ session: ClusterSession) throws {
+        func showRemoval(of broker: Int32) {
             session.write(
-                plan.output.choose(
-                    """
-                    broker \(to) is alone now: its metadata is in its own log directory, and it needs no etcd
-                    If its configuration has martlet.metadata.store, remove that line.
-
-                    """, result: "shrunk", ["broker": .integer(to)]))
-            session.finish()
+                plan.output.choose("removed broker \(broker)\n", result: "removed", ["broker": .integer(broker)]))
         }
-        session.admin.cluster.shrink(
-            to: to, removing: brokers,
-            report: {
-                session.write(plan.output.choose("removed broker \($0)\n", result: "removed", ["broker": .integer($0)]))
-            }, completion: shrunk)
+        try session.call {
+            session.admin.cluster.shrink(to: to, removing: brokers, report: showRemoval, completion: $0)
+        }
+        session.write(
+            plan.output.choose(
+                """
+                broker \(to) is alone now: its metadata is in its own log directory, and it needs no etcd
+                If its configuration has martlet.metadata.store, remove that line.
+
+                """, result: "shrunk", ["broker": .integer(to)]))
     }
 }
 

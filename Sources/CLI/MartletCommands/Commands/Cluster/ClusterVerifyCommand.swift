@@ -37,11 +37,10 @@ struct ClusterVerifyCommand: ParsableCommand {
                 client: session.client, topics: topics, bytesPerSecond: rate?.bytesPerSecond, readsBucket: readBucket,
                 id: UUID.random(using: &random),
                 onProgress: { progress.show($0.progressText) })
-            session.call(verification.start) { report in
-                progress.clear()
-                session.write(output.choose(report.text, object: report.json))
-                session.finish(report.isIntact ? .success : .failure)
-            }
+            let report = try session.call(verification.start)
+            progress.clear()
+            session.write(output.choose(report.text, object: report.json))
+            guard report.isIntact else { throw ExitCode.failure }
         }
     }
 }

@@ -28,60 +28,46 @@ struct ReassignmentPlanning {
     /// Runs the whole command.
     func run(_ connection: ClusterOptions) throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.cluster.formatLevel) { level in
-                plan(in: session, at: level, confirms: options.confirmsReplicas(at: level))
+            let level = try session.call(session.admin.cluster.formatLevel)
+            var plan = try newPlan(in: session)
+            if options.confirmsReplicas(at: level) {
+                let mayHaveChanged = try session.confirm(plan)
+                if mayHaveChanged { plan = try newPlan(in: session) }
+            }
+            while true {
+                try warnOfFewReplicas(plan, session)
+                let ending = try ReassignmentRun.run(
+                    plan, session, at: level, options: options, conclusion: conclusion, electsAll: electsAll,
+                    follows: follows)
+                if ending == .done { return }
+                plan = try newPlan(in: session)
             }
         }
     }
 
-    private func plan(in session: ClusterSession, at level: FormatLevel, confirms: Bool) {
-        read(session) { layout, balancer in
-            var plan = ReassignmentPlan(layout)
-            do {
-                try makePlan(&plan, balancer)
-            } catch let error as ReassignmentPlan.Impossible {
-                return session.refuse(error.reason, error.advice)
-            } catch {
-                return session.refuse("\(error)", nil)
-            }
-            guard confirms else { return carryOut(plan, in: session, at: level) }
-            session.confirm(plan, planAgain: { self.plan(in: session, at: level, confirms: false) }) {
-                carryOut(plan, in: session, at: level)
-            }
+    private func newPlan(in session: ClusterSession) throws -> ReassignmentPlan {
+        var plan = ReassignmentPlan(try session.call(session.admin.cluster.layout))
+        let balancer = usesBalancer ? try session.call(BalancerAdmin(client: session.client).describe) : nil
+        do {
+            try makePlan(&plan, balancer)
+        } catch let error as ReassignmentPlan.Impossible {
+            throw CommandFailure(error.reason, advice: error.advice)
+        } catch {
+            throw CommandFailure("\(error)")
         }
+        return plan
     }
 
-    private func read(
-        _ session: ClusterSession, completion: @escaping (ClusterLayout, DescribeBalancerResponse?) -> Void
-    ) {
-        session.call(session.admin.cluster.layout) { layout in
-            guard usesBalancer else { return completion(layout, nil) }
-            session.call(BalancerAdmin(client: session.client).describe) { completion(layout, $0) }
-        }
-    }
+    private func warnOfFewReplicas(_ plan: ReassignmentPlan, _ session: ClusterSession) throws {
+        let shortages = try session.wait { session.admin.reassignments.shortages(after: plan, completion: $0) }
+        for shortage in shortages {
+            session.terminal.writeError(
+                """
+                \(session.terminal.errorStyle.yellow("warning")): topic \(shortage.topic) keeps \
+                \(counted(shortage.replicaCount, "replica")), fewer than its min.insync.replicas=\(shortage.minimum): \
+                its records will have fewer replicas than that
 
-    private func carryOut(_ plan: ReassignmentPlan, in session: ClusterSession, at level: FormatLevel) {
-        warnOfFewReplicas(plan, session) {
-            ReassignmentRun.run(
-                plan, session, at: level, options: options, conclusion: conclusion, electsAll: electsAll,
-                follows: follows, planAgain: { self.plan(in: session, at: level, confirms: false) })
-        }
-    }
-
-    private func warnOfFewReplicas(
-        _ plan: ReassignmentPlan, _ session: ClusterSession, completion: @escaping () -> Void
-    ) {
-        session.admin.reassignments.shortages(after: plan) { shortages in
-            for shortage in shortages {
-                session.terminal.writeError(
-                    """
-                    \(session.terminal.errorStyle.yellow("warning")): topic \(shortage.topic) keeps \
-                    \(counted(shortage.replicaCount, "replica")), fewer than its min.insync.replicas=\(shortage.minimum): \
-                    its records will have fewer replicas than that
-
-                    """)
-            }
-            completion()
+                """)
         }
     }
 }
@@ -89,11 +75,8 @@ struct ReassignmentPlanning {
 extension ClusterSession {
     /// Confirms the replicas of the partitions that a plan leaves where they are.
     ///
-    /// - Parameters:
-    ///   - planAgain: is called if that may have changed the layout.
-    ///   - proceed: is called otherwise.
-    func confirm(_ plan: ReassignmentPlan, planAgain: @escaping () -> Void, proceed: @escaping () -> Void) {
-        let confirmed = orFail { (wasRequested: Bool) in wasRequested ? planAgain() : proceed() }
-        admin.reassignments.confirm(plan, completion: confirmed)
+    /// - Returns: whether that may have changed the layout.
+    func confirm(_ plan: ReassignmentPlan) throws -> Bool {
+        try call { admin.reassignments.confirm(plan, completion: $0) }
     }
 }

@@ -9,6 +9,12 @@ import MartletTextFormats
 
 /// Shows a plan, and the progress of its `Reassignment`.
 struct ReassignmentRun {
+    enum Ending {
+        case done
+        /// The plan keeps the numbers of replicas, and partitions have grown meanwhile. It has to be made again.
+        case outgrown
+    }
+
     private let session: ClusterSession
     /// Printed when everything is done.
     private let conclusion: String
@@ -24,14 +30,10 @@ struct ReassignmentRun {
         notice = WaitNotice(session.terminal)
     }
 
-    /// Runs a plan, then ends the command.
-    ///
-    /// - Parameter planAgain: is called instead if the plan keeps the numbers of replicas, and partitions have grown meanwhile.
     static func run(
         _ plan: ReassignmentPlan, _ session: ClusterSession, at level: FormatLevel, options: PlanOptions,
-        conclusion: String, electsAll: Bool = false, follows: (TopicPartition) -> Bool = { _ in true },
-        planAgain: @escaping () -> Void
-    ) {
+        conclusion: String, electsAll: Bool = false, follows: (TopicPartition) -> Bool = { _ in true }
+    ) throws -> Ending {
         let reassignment = Reassignment(
             plan, client: session.client, bytesPerSecond: options.throttle?.bytesPerSecond,
             hasOwnOptions: level.hasReassignmentThrottles, electsAll: electsAll, follows: follows)
@@ -54,33 +56,29 @@ struct ReassignmentRun {
         if moves.isEmpty, followed.isEmpty, elections.isEmpty {
             let summary = plan.obstacles.isEmpty ? "nothing has to move: \(conclusion)" : "nothing can move at present"
             session.write(output.choose("\(summary)\n", result: "unchanged"))
-            return session.finish()
+            return .done
         }
         if options.dryRun {
             let summary =
                 moves.isEmpty && elections.isEmpty
                 ? "\(counted(followed.count, "partition")) \(followed.count == 1 ? "is" : "are") moving already\n"
                 : "nothing was changed; leave out --dry-run to do it\n"
-            guard level.hasReassignmentThrottles else {
-                session.terminal.writeError(summary)
-                return session.finish()
-            }
-            return endDryRun(of: plan, session, summary: summary)
+            if level.hasReassignmentThrottles { try checkMoves(of: plan, session) }
+            session.terminal.writeError(summary)
+            return .done
         }
         let run = ReassignmentRun(session, conclusion: conclusion, output)
         session.onInterrupt = { run.interrupted(isThrottled: reassignment.isThrottled) }
         reassignment.measuresProgress = session.terminal.showsProgress
-        reassignment.start(report: run.show, completion: session.orFail { run.finish($0, planAgain: planAgain) })
+        let outcome = try session.call { reassignment.start(report: run.show, completion: $0) }
+        return try run.conclude(outcome)
     }
 
     /// Fails if the brokers would refuse a move.
-    private static func endDryRun(of plan: ReassignmentPlan, _ session: ClusterSession, summary: String) {
-        let checked = session.orFail { (refusals: [ClientError]) in
-            for refusal in refusals { session.report(refusal) }
-            if refusals.isEmpty { session.terminal.writeError(summary) }
-            session.finish(refusals.isEmpty ? .success : .failure)
-        }
-        session.admin.reassignments.refusals(of: plan, completion: checked)
+    private static func checkMoves(of plan: ReassignmentPlan, _ session: ClusterSession) throws {
+        let refusals = try session.call { session.admin.reassignments.refusals(of: plan, completion: $0) }
+        for refusal in refusals { session.report(refusal) }
+        guard refusals.isEmpty else { throw ExitCode.failure }
     }
 
     private func show(_ event: Reassignment.Event) {
@@ -114,31 +112,29 @@ struct ReassignmentRun {
             the progress, or stop them: \(session.hint("martlet cluster cancel"))
 
             """)
-        session.finish(.interrupted)
+        session.interrupt()
     }
 
-    private func finish(_ outcome: Reassignment.Outcome, planAgain: () -> Void) {
+    private func conclude(_ outcome: Reassignment.Outcome) throws -> Ending {
         switch outcome {
-        case .refused: session.finish(.failure)
+        case .refused: throw ExitCode.failure
         case .outgrown:
             progress.clear()
             session.terminal.writeError(
                 "note: partitions have got more replicas meanwhile, so the plan is made again\n")
-            planAgain()
+            return .outgrown
         case .diverted(let partitions):
             progress.clear()
             let names = partitions.prefix(5).map(\.description).joined(separator: ", ")
-            session.refuse(
+            throw CommandFailure(
                 "\(counted(partitions.count, "partition")) did not arrive: \(names)\(partitions.count > 5 ? ", …" : "")",
-                "Somebody has cancelled the move, or has moved them elsewhere.")
+                advice: "Somebody has cancelled the move, or has moved them elsewhere.")
         case .arrived(let count, let hadFailures):
             progress.clear()
+            if hadFailures { throw ExitCode.failure }
             let moved = count == 0 ? "" : "moved \(counted(count, "partition")): "
-            if !hadFailures {
-                session.write(
-                    output.choose("\(moved)\(conclusion)\n", result: "moved", ["partitions": .integer(count)]))
-            }
-            session.finish(hadFailures ? .failure : .success)
+            session.write(output.choose("\(moved)\(conclusion)\n", result: "moved", ["partitions": .integer(count)]))
+            return .done
         }
     }
 }

@@ -35,18 +35,15 @@ struct ConfigGetCommand: ParsableCommand {
     func run() throws {
         let resource = target.resource
         try ClusterSession.run(connection) { session in
-            session.reach(resource) {
-                session.admin.settings.describe(of: [resource], names: keys.isEmpty ? nil : keys) { results in
-                    switch results[0] {
-                    case .failure(let error): session.fail(error)
-                    case .success(let settings): show(settings, of: resource, session)
-                    }
-                }
+            try session.reach(resource)
+            let results = try session.wait {
+                session.admin.settings.describe(of: [resource], names: keys.isEmpty ? nil : keys, completion: $0)
             }
+            try show(results[0].get(), of: resource, session)
         }
     }
 
-    private func show(_ settings: [DescribedSetting], of resource: SettingsOwner, _ session: ClusterSession) {
+    private func show(_ settings: [DescribedSetting], of resource: SettingsOwner, _ session: ClusterSession) throws {
         let isComplete = all || !keys.isEmpty
         let shown = settings.filter { isComplete || $0.isOwn(of: resource) }
         if json {
@@ -63,7 +60,7 @@ struct ConfigGetCommand: ParsableCommand {
         if shown.isEmpty, unknown.isEmpty, !json {
             session.terminal.writeError("nothing is set for \(resource); --all shows the settings that apply\n")
         }
-        session.finish(unknown.isEmpty ? .success : .failure)
+        guard unknown.isEmpty else { throw ExitCode.failure }
     }
 
     private func table(_ settings: [DescribedSetting]) -> String {

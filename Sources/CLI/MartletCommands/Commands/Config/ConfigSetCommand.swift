@@ -50,7 +50,7 @@ struct ConfigSetCommand: ParsableCommand {
             return SettingOverride(name: setting.key, value: level?.kafkaName ?? setting.value)
         }
         try ClusterSession.run(connection) { session in
-            session.alter(target.resource, changes, output) { session.finish() }
+            try session.alter(target.resource, changes, output)
         }
     }
 }

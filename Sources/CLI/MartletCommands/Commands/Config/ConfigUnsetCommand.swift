@@ -25,7 +25,7 @@ struct ConfigUnsetCommand: ParsableCommand {
     func run() throws {
         let changes = keys.map { SettingOverride(name: $0, value: nil) }
         try ClusterSession.run(connection) { session in
-            session.alter(target.resource, changes, output) { session.finish() }
+            try session.alter(target.resource, changes, output)
         }
     }
 }

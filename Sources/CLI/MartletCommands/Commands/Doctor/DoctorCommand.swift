@@ -61,12 +61,13 @@ struct DoctorCommand: ParsableCommand {
             connection.profile = profile
             connection.timeout = timeout
             try connection.chooseCluster(given: bootstrap)
-            var examination: ClusterExamination?
-            try ClusterSession.run(connection) { session in
-                examination = ClusterExamination(client: session.client, configuration: connection.clientConfiguration)
-                examination?.start { session.finish() }
+            let examination = try ClusterSession.run(connection) { session in
+                let examination = ClusterExamination(
+                    client: session.client, configuration: connection.clientConfiguration)
+                try session.wait { done in examination.start { done(()) } }
+                return examination
             }
-            if let examination { diagnosis.examine(examination.facts) }
+            diagnosis.examine(examination.facts)
         }
         let terminal = Terminal.current()
         try terminal.write(json ? diagnosis.jsonLine : diagnosis.text(terminal.outputStyle))

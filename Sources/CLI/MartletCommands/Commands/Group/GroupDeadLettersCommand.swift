@@ -49,16 +49,12 @@ struct GroupDeadLettersCommand: ParsableCommand {
         options.listsRetried = !hideRetried
         options.letterLimit = count
         try ClusterSession.run(connection) { session in
-            session.call({ DeadLetterScan.open(group, options: options, client: session.client, completion: $0) }) {
-                read($0, in: session)
+            let scan = try session.call {
+                DeadLetterScan.open(group, options: options, client: session.client, completion: $0)
             }
+            while !scan.rest.ranges.isEmpty { try session.call(scan.step) }
+            session.write(output.choose(scan.text(now: session.eventLoop.wallTime), object: scan.json))
         }
-    }
-
-    private func read(_ scan: DeadLetterScan, in session: ClusterSession) {
-        guard scan.rest.ranges.isEmpty else { return session.call(scan.step) { read(scan, in: session) } }
-        session.write(output.choose(scan.text(now: session.eventLoop.wallTime), object: scan.json))
-        session.finish()
     }
 }
 

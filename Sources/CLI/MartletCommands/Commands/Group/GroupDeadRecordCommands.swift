@@ -64,10 +64,8 @@ struct DeadRecordOptions: ParsableArguments {
             throw ValidationError("\(several.argumentText) is a range; name single records")
         }
         try ClusterSession.run(connection) { session in
-            func handle(_ remaining: ArraySlice<RecordRangeArgument>, hasFailed: Bool) {
-                guard let record = remaining.first?.range else {
-                    return session.finish(hasFailed ? .failure : .success)
-                }
+            var hasFailed = false
+            for record in records.map(\.range) {
                 let resolution = JobResolution(
                     action, recordAt: record.offsets.lowerBound, of: record.partition, in: group, client: session.client
                 )
@@ -75,16 +73,15 @@ struct DeadRecordOptions: ParsableArguments {
                     session.reportWaitForRedrive(of: group)
                     return true
                 }
-                resolution.run { result in
-                    guard case .failure(let error) = result else {
-                        report(action, of: record, output: output, session)
-                        return handle(remaining.dropFirst(), hasFailed: hasFailed)
-                    }
+                do {
+                    try session.call(resolution.run)
+                    report(action, of: record, output: output, session)
+                } catch let error as ClientError {
                     session.report(ClientError(error.code, "\(record): \(error.message)", isInDoubt: error.isInDoubt))
-                    handle(remaining.dropFirst(), hasFailed: true)
+                    hasFailed = true
                 }
             }
-            handle(records[...], hasFailed: false)
+            if hasFailed { throw ExitCode.failure }
         }
     }
 

@@ -1,6 +1,7 @@
 import MartletAdminCore
 import MartletArgumentParsing
 import MartletCommandSession
+import MartletKafkaClientCore
 import MartletPlainText
 import MartletTextFormats
 
@@ -21,19 +22,19 @@ struct GroupDeleteCommand: ParsableCommand {
     func run() throws {
         try confirmation.confirmDeletion(
             of: "\(listed("group", groups)) with all offsets", at: connection.bootstrap.argumentText)
-        try ClusterSession.run(connection) { session in delete(groups[...], session, hasFailed: false) }
-    }
-
-    private func delete(_ names: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
-        guard let name = names.first else { return session.finish(hasFailed ? .failure : .success) }
-        session.admin.groups.delete(name) { result in
-            switch result {
-            case .success:
-                session.write(output.choose("deleted \(name.onOneLine)\n", result: "deleted", ["group": .string(name)]))
-            case .failure(let error): session.report(error)
+        try ClusterSession.run(connection) { session in
+            var hasFailed = false
+            for name in groups {
+                do {
+                    try session.call { session.admin.groups.delete(name, completion: $0) }
+                    session.write(
+                        output.choose("deleted \(name.onOneLine)\n", result: "deleted", ["group": .string(name)]))
+                } catch let error as ClientError {
+                    session.report(error)
+                    hasFailed = true
+                }
             }
-            let isFailure = if case .failure = result { true } else { false }
-            delete(names.dropFirst(), session, hasFailed: hasFailed || isFailure)
+            if hasFailed { throw ExitCode.failure }
         }
     }
 }

@@ -33,17 +33,18 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
             of: "the offsets of \(group) in \(listed("topic", topic.map(\.argumentText)))",
             at: connection.bootstrap.argumentText)
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.groups.deleteOffsets(of: group, selected: topic, completion: $0) }) {
-                show($0, session)
+            let deletion = try session.call {
+                session.admin.groups.deleteOffsets(of: group, selected: topic, completion: $0)
             }
+            try show(deletion, session)
         }
     }
 
-    private func show(_ deletion: OffsetDeletion, _ session: ClusterSession) {
+    private func show(_ deletion: OffsetDeletion, _ session: ClusterSession) throws {
         switch deletion {
         case .noOffset(let selection):
             session.terminal.writeError("error: group \(group) has no offset in \(selection.argumentText)\n")
-            session.finish(.failure)
+            throw ExitCode.failure
         case .requested(let outcomes):
             var errors: Set<String> = []
             for partition in outcomes.partitions {
@@ -56,7 +57,7 @@ struct GroupDeleteOffsetsCommand: ParsableCommand {
                 case .failure(let error): if errors.insert(error.message).inserted { session.report(error) }
                 }
             }
-            session.finish(errors.isEmpty ? .success : .failure)
+            guard errors.isEmpty else { throw ExitCode.failure }
         }
     }
 }

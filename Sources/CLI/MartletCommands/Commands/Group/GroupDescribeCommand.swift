@@ -37,50 +37,42 @@ struct GroupDescribeCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            guard groups.isEmpty else { return describe(groups[...], session, hasFailed: false) }
-            session.admin.groups.list { result in
-                switch result {
-                case .failure(let error): session.fail(error)
-                case .success(let all):
-                    // Groups of other types cannot be described.
-                    let known = all.filter { GroupDescription.Kind(rawValue: $0.type ?? "classic") != nil }
-                    describe(known.map(\.name)[...], session, hasFailed: false)
+            var hasFailed = false
+            // One group after another, so that many groups do not burden the brokers.
+            for name in groups.isEmpty ? try allGroups(session) : groups {
+                do {
+                    let report = try session.call { session.admin.groups.report(on: name, completion: $0) }
+                    let isStillRead = session.write(try format(report, session))
+                    guard isStillRead else { return }
+                    let hasProblems = session.reportProblems(of: report)
+                    if hasProblems { hasFailed = true }
+                } catch let error as ClientError {
+                    session.report(error)
+                    hasFailed = true
                 }
             }
+            if hasFailed { throw ExitCode.failure }
         }
     }
 
-    /// Describes one group after another, so that many groups do not burden the brokers.
-    private func describe(_ names: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
-        guard let name = names.first else { return session.finish(hasFailed ? .failure : .success) }
-        session.admin.groups.report(on: name) { result in
-            switch result {
-            case .success(let report):
-                format(report, session) { output in
-                    guard session.write(output) else { return session.finish() }
-                    let hasProblems = session.reportProblems(of: report)
-                    describe(names.dropFirst(), session, hasFailed: hasFailed || hasProblems)
-                }
-            case .failure(let error):
-                session.report(error)
-                describe(names.dropFirst(), session, hasFailed: true)
-            }
-        }
+    /// Leaves out groups of other types, which cannot be described.
+    private func allGroups(_ session: ClusterSession) throws -> [String] {
+        let all = try session.call(session.admin.groups.list)
+        return all.filter { GroupDescription.Kind(rawValue: $0.type ?? "classic") != nil }.map(\.name)
     }
 
     /// Makes the output for a group. A history that cannot be read does not fail the command.
-    private func format(_ report: GroupReport, _ session: ClusterSession, completion: @escaping (String) -> Void) {
-        if json, !history { return completion(report.jsonLine) }
-        session.admin.groups.lagTimeline(of: report.description.name) { result in
-            if json {
-                let timeline = try? result.get()
-                return completion("\(report.json.merging(JSON(members: ["lagHistory": timeline?.json ?? .null])))\n")
-            }
-            let text = report.text(session.terminal.outputStyle)
-            switch result {
-            case .success(let timeline): completion(text + (timeline?.text ?? ""))
-            case .failure(let error): completion(text + "  no lag history: \(error.message.onOneLine)\n")
-            }
+    private func format(_ report: GroupReport, _ session: ClusterSession) throws -> String {
+        if json, !history { return report.jsonLine }
+        let result = try session.wait { session.admin.groups.lagTimeline(of: report.description.name, completion: $0) }
+        if json {
+            let timeline = try? result.get()
+            return "\(report.json.merging(JSON(members: ["lagHistory": timeline?.json ?? .null])))\n"
+        }
+        let text = report.text(session.terminal.outputStyle)
+        switch result {
+        case .success(let timeline): return text + (timeline?.text ?? "")
+        case .failure(let error): return text + "  no lag history: \(error.message.onOneLine)\n"
         }
     }
 }

@@ -33,50 +33,36 @@ struct GroupExplainCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.admin.groups.history(of: group) { result in
-                switch result {
-                case .failure(let error): session.fail(error)
-                case .success(let history): json ? write(history, session) : examine(history, session)
-                }
-            }
+            let history = try session.call { session.admin.groups.history(of: group, completion: $0) }
+            if json { return try write(history, session) }
+            try show(history, findReport(hasHistory: history != nil, session), session)
         }
     }
 
-    private func write(_ history: GroupHistory?, _ session: ClusterSession) {
-        guard let history else { return notThere(session) }
+    private func write(_ history: GroupHistory?, _ session: ClusterSession) throws {
+        guard let history else {
+            // This throws if the reason is that the group does not exist.
+            _ = try session.call { session.admin.groups.describe(group, completion: $0) }
+            throw ClientError(.unsupportedVersion, "this broker keeps no history of groups")
+        }
         session.write(history.events.jsonLines)
         session.write(history.awaited.jsonLines)
-        session.finish()
     }
 
-    /// Prints why there is no history: the group does not exist, or its broker keeps no history.
-    private func notThere(_ session: ClusterSession) {
-        session.admin.groups.describe(group) { result in
-            switch result {
-            case .failure(let error): session.fail(error)
-            case .success:
-                session.fail(ClientError(.unsupportedVersion, "this broker keeps no history of groups"))
-            }
+    /// Returns nil for a group of which only the history is left.
+    private func findReport(hasHistory: Bool, _ session: ClusterSession) throws -> GroupReport? {
+        do {
+            return try session.call { session.admin.groups.report(on: group, completion: $0) }
+        } catch let error as ClientError where error.code == .broker(.groupIdNotFound) && hasHistory {
+            return nil
         }
     }
 
-    private func examine(_ history: GroupHistory?, _ session: ClusterSession) {
-        session.admin.groups.report(on: group) { result in
-            switch result {
-            case .success(let report):
-                show(history, report, session)
-            case .failure(let error) where error.code == .broker(.groupIdNotFound) && history != nil:
-                show(history, nil, session)
-            case .failure(let error): session.fail(error)
-            }
-        }
-    }
-
-    private func show(_ history: GroupHistory?, _ report: GroupReport?, _ session: ClusterSession) {
+    private func show(_ history: GroupHistory?, _ report: GroupReport?, _ session: ClusterSession) throws {
         let command = session.hint("martlet group describe \(group.onOneLine)")
         let story = GroupTimeline(group: group, history: history, report: report, command: command)
         session.write(story.text(session.terminal.outputStyle))
         let hasProblems = report.map(session.reportProblems) ?? false
-        session.finish(hasProblems ? .failure : .success)
+        if hasProblems { throw ExitCode.failure }
     }
 }

@@ -29,25 +29,27 @@ struct GroupListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call(session.admin.groups.listAvailable) { all in
-                let groups = all.items.filter(isWanted)
-                let status: ExitCode = all.problems.isEmpty ? .success : .failure
-                for problem in all.problems { session.report(problem, "; its groups are missing") }
-                guard format.json || format.long || session.terminal.isOutputInteractive else {
-                    session.write(groups.map { "\($0.name)\n" }.joined())
-                    return session.finish(status)
-                }
-                session.call({ session.admin.groups.summarize(groups, completion: $0) }) {
-                    if format.json {
-                        session.write($0.items.jsonLines)
-                    } else if !groups.isEmpty {
-                        session.write(TextTable(groups: $0.items).fitted)
-                    }
-                    let problems = $0.problems.map(\.description) + unknownLags(among: $0.items)
-                    if problems.isEmpty { session.finish(status) } else { session.finish(lacking: problems) }
-                }
+            let all = try session.call(session.admin.groups.listAvailable)
+            let groups = all.items.filter(isWanted)
+            for problem in all.problems { session.report(problem, "; its groups are missing") }
+            if format.json || format.long || session.terminal.isOutputInteractive {
+                try showSummaries(of: groups, session)
+            } else {
+                session.write(groups.map { "\($0.name)\n" }.joined())
             }
+            guard all.problems.isEmpty else { throw ExitCode.failure }
         }
+    }
+
+    private func showSummaries(of groups: [ListedGroup], _ session: ClusterSession) throws {
+        let summaries = try session.call { session.admin.groups.summarize(groups, completion: $0) }
+        if format.json {
+            session.write(summaries.items.jsonLines)
+        } else if !groups.isEmpty {
+            session.write(TextTable(groups: summaries.items).fitted)
+        }
+        try session.failIfIncomplete(
+            because: summaries.problems.map(\.description) + unknownLags(among: summaries.items))
     }
 
     /// A sentence about the groups with an offset in a partition whose end is not known, if there are any.

@@ -78,16 +78,10 @@ struct GroupRedriveCommand: ParsableCommand {
                 if !isInterrupted { session.reportWaitForRedrive(of: group) }
                 return !isInterrupted
             }
-            func takeStep() {
-                guard !redrive.rest.ranges.isEmpty, !isInterrupted, total.failure == nil else {
-                    return show(total, of: redrive, otherReaders: readers, session)
-                }
-                redrive.step(by: producer) { step in
-                    total.add(step)
-                    takeStep()
-                }
+            while !redrive.rest.ranges.isEmpty, !isInterrupted, total.failure == nil {
+                total.add(try session.wait { redrive.step(by: producer, completion: $0) })
             }
-            takeStep()
+            try show(total, of: redrive, otherReaders: readers, session)
         }
     }
 
@@ -96,16 +90,11 @@ struct GroupRedriveCommand: ParsableCommand {
         var readers: [String] = []
         var warnings: [String] = []
         try open { redrive, session in
-            session.call(redrive.findOtherReaders) { found in
-                readers = found
-                if mode.execute {
-                    if let warning = redrive.repetitionWarning { warnings.append(warning) }
-                    return session.finish()
-                }
-                session.call(redrive.findWarnings) {
-                    warnings = $0
-                    session.finish()
-                }
+            readers = try session.call(redrive.findOtherReaders)
+            if mode.execute {
+                if let warning = redrive.repetitionWarning { warnings.append(warning) }
+            } else {
+                warnings = try session.call(redrive.findWarnings)
             }
         }
         if !readers.isEmpty {
@@ -123,7 +112,7 @@ struct GroupRedriveCommand: ParsableCommand {
         return readers
     }
 
-    private func open(_ body: @escaping (Redrive, ClusterSession) -> Void) throws {
+    private func open(_ body: (Redrive, ClusterSession) throws -> Void) throws {
         var options = RedriveOptions()
         let filter = try filters.filter(formats: BinaryFormats(), registry: registry, connection: connection)
         defer { filter.warnOfMissingFields() }
@@ -137,11 +126,14 @@ struct GroupRedriveCommand: ParsableCommand {
         let now = WallTime.current()
         options.times = try TimeRange(from: from?.position(now: now), until: until, now: now)
         try ClusterSession.run(connection) { session in
-            session.call({ Redrive.open(group, options, client: session.client, completion: $0) }) { body($0, session) }
+            let redrive = try session.call { Redrive.open(group, options, client: session.client, completion: $0) }
+            try body(redrive, session)
         }
     }
 
-    private func show(_ total: Redrive.Tally, of redrive: Redrive, otherReaders: [String], _ session: ClusterSession) {
+    private func show(_ total: Redrive.Tally, of redrive: Redrive, otherReaders: [String], _ session: ClusterSession)
+        throws
+    {
         let hasFailed = total.hasFailed(isDryRun: !mode.execute)
         let isComplete = redrive.rest.ranges.isEmpty && !hasFailed
         var text = total.gone.map { "gone: \($0.onOneLine)\n" }.joined()
@@ -179,8 +171,8 @@ struct GroupRedriveCommand: ParsableCommand {
             let verb = redrive.prefersInPlace ? "changed" : "written"
             session.terminal.writeError("nothing was \(verb); add --execute to do it\n")
         }
-        guard !hasFailed else { return session.finish(.failure) }
-        session.finish(isComplete ? .success : .interrupted)
+        if hasFailed { throw ExitCode.failure }
+        guard isComplete else { throw ExitCode.interrupted }
     }
 }
 

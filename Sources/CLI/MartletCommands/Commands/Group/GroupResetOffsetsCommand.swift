@@ -76,7 +76,7 @@ struct GroupResetOffsetsCommand: ParsableCommand {
                 target: listed.map(OffsetTarget.listed) ?? target.target(now: session.eventLoop.wallTime)
                     ?? .current,
                 output: OffsetReset.Output(isJSON: json, export: export), executes: mode.execute)
-            reset.start()
+            try reset.run()
         }
     }
 

@@ -38,18 +38,23 @@ final class OffsetReset {
         self.executes = executes
     }
 
-    func start() {
-        let planned = session.orFail { [self] (plan: GroupAdmin.OffsetPlan) in
-            switch plan {
-            case .success(let plan): show(plan)
-            case .failure(.groupInUse(let group)): refuse(group)
-            case .failure(let error):
-                session.refuse("\(error)", error == .noOffsets(group: group) ? "Name topics with --topic." : nil)
-            }
+    func run() throws {
+        let plan = try session.call {
+            session.admin.groups.planReset(
+                of: group, requiredType: type, in: topics, to: target, onMissingGroup: announceCreation, completion: $0)
         }
-        session.admin.groups.planReset(
-            of: group, requiredType: type, in: topics, to: target, onMissingGroup: announceCreation, completion: planned
-        )
+        switch plan {
+        case .success(let plan):
+            try show(plan)
+            guard executes else {
+                return session.terminal.writeError("nothing was changed; add --execute to set these offsets\n")
+            }
+            try execute(plan)
+        case .failure(.groupInUse(let group)): throw failure(forUsed: group)
+        case .failure(let error):
+            throw CommandFailure(
+                "\(error)", advice: error == .noOffsets(group: group) ? "Name topics with --topic." : nil)
+        }
     }
 
     private func announceCreation(as type: GroupType) {
@@ -58,17 +63,17 @@ final class OffsetReset {
             "there is no group \(group.onOneLine): it \(verb) created as a \(type.rawValue) group\n")
     }
 
-    private func refuse(_ group: GroupDescription) {
+    private func failure(forUsed group: GroupDescription) -> CommandFailure {
         let clients = Set(group.members.map(\.whereabouts)).sorted()
-        session.refuse(
+        return CommandFailure(
             """
             group \(group.name) is in use: it has \(counted(group.members.count, "member")) \
             (\(group.stateText)), which would overwrite the new offsets
             """,
-            "Stop them first: \(clients.prefix(5).joined(separator: ", "))\(clients.count > 5 ? ", …" : "").")
+            advice: "Stop them first: \(clients.prefix(5).joined(separator: ", "))\(clients.count > 5 ? ", …" : "").")
     }
 
-    private func show(_ plan: ResetPlan) {
+    private func show(_ plan: ResetPlan) throws {
         let moves = plan.moves
         if let export = output.export {
             let text = OffsetFile.text(moves)
@@ -81,7 +86,7 @@ final class OffsetReset {
                 do throws(UnwritableFile) {
                     try writeText(text, to: export)
                 } catch {
-                    return session.refuse("\(error)", nil)
+                    throw CommandFailure("\(error)")
                 }
             }
         }
@@ -90,11 +95,6 @@ final class OffsetReset {
         } else if output.export != "-" {
             session.write(table(moves))
         }
-        guard executes else {
-            session.terminal.writeError("nothing was changed; add --execute to set these offsets\n")
-            return session.finish()
-        }
-        execute(plan)
     }
 
     private func table(_ moves: [OffsetMove]) -> String {
@@ -108,13 +108,11 @@ final class OffsetReset {
         return table.fitted
     }
 
-    private func execute(_ plan: ResetPlan) {
-        session.call({ session.admin.groups.reset(by: plan, completion: $0) }) { [self] errors in
-            var seen: Set<String> = []
-            for error in errors where seen.insert(error.message).inserted { session.report(error) }
-            guard errors.isEmpty else { return session.finish(.failure) }
-            session.terminal.writeError("set \(counted(plan.moves.count, "offset")) of group \(group.onOneLine)\n")
-            session.finish()
-        }
+    private func execute(_ plan: ResetPlan) throws {
+        let errors = try session.call { session.admin.groups.reset(by: plan, completion: $0) }
+        var seen: Set<String> = []
+        for error in errors where seen.insert(error.message).inserted { session.report(error) }
+        guard errors.isEmpty else { throw ExitCode.failure }
+        session.terminal.writeError("set \(counted(plan.moves.count, "offset")) of group \(group.onOneLine)\n")
     }
 }

@@ -47,20 +47,31 @@ struct ImportCommand: ParsableCommand {
             name, topics: ["*", "__*"], source, options,
             defaults: [.rules: MirrorSettings.Rules.all.rawValue, .followsDeletions: "true"])
         try ClusterSession.runOnMirrors(connection) { session in
-            ImportExamination(
-                mirror, from: source.addresses ?? [], security: source.settings.security, session.mirrorSession()
-            ).run { go(on: $0, session) }
+            let facts = try examine(mirror, session)
+            try go(on: facts, session)
         }
     }
 
-    private func go(on facts: ImportFacts, _ session: ClusterSession) {
+    private func examine(_ mirror: NewMirror, _ session: ClusterSession) throws -> ImportFacts {
+        do {
+            return try ImportExamination(
+                mirror, from: source.addresses ?? [], security: source.settings.security, session
+            ).run()
+        } catch let error as ImportExamination.UnreachableSource {
+            throw CommandFailure(
+                "the source \(mirror.settings.source): \(error.cause)".onOneLine,
+                advice: "--from names a broker of the source; --from-config FILE has TLS and the login for it.")
+        }
+    }
+
+    private func go(on facts: ImportFacts, _ session: ClusterSession) throws {
         let address = facts.mirror.settings.source
         guard facts.source.metadata.clusterId != facts.target.metadata.clusterId else {
-            return session.refuse(
-                "\(address) is this cluster itself", advice: "--bootstrap names the cluster to move into.")
+            throw CommandFailure(
+                "\(address) is this cluster itself".onOneLine, advice: "--bootstrap names the cluster to move into.")
         }
         if let known = facts.status?[.source], known != address {
-            return session.refuse("the mirror \(name) fetches from \(known)", advice: "Choose another --name.")
+            throw CommandFailure("the mirror \(name) fetches from \(known)".onOneLine, advice: "Choose another --name.")
         }
         let list = CheckList(facts, hint: session.hint)
         let isClear = list.diagnosis.isHealthy(isStrict: false)
@@ -68,7 +79,8 @@ struct ImportCommand: ParsableCommand {
             output.choose(list.diagnosis.text(session.terminal.outputStyle) + "\n", object: list.diagnosis.json))
         if dryRun {
             if !output.json { session.write("Nothing was changed. \(outlook(on: facts, isClear: isClear))\n") }
-            return session.finish(isClear ? .success : .failure)
+            guard isClear else { throw ExitCode.failure }
+            return
         }
         if let status = facts.status {
             if !output.json {
@@ -76,14 +88,15 @@ struct ImportCommand: ParsableCommand {
                     "The import exists; '\(session.hint("martlet mirror alter \(name)"))' changes its options.\n")
             }
             let changes = status.mirrorState == .promoted ? [] : list.transfer.changes
-            return set(changes[...], session) { show(status, session) }
+            try set(changes, session)
+            return show(status, session)
         }
         guard isClear || force else {
-            return session.refuse("the import has not begun", advice: "Fix the errors above, or add --force.")
+            throw CommandFailure("the import has not begun", advice: "Fix the errors above, or add --force.")
         }
-        session.mirrorSession().create(facts.mirror) { status in
-            set(list.transfer.changes[...], session) { show(status, session) }
-        }
+        let status = try session.runMirrorTool { $0.create(facts.mirror, completion: $1) }
+        try set(list.transfer.changes, session)
+        show(status, session)
     }
 
     /// What the same command would do without `--dry-run`.
@@ -94,28 +107,24 @@ struct ImportCommand: ParsableCommand {
     }
 
     /// One by one, because a broker that refuses one setting of a request refuses all.
-    private func set(
-        _ changes: ArraySlice<(owner: SettingsOwner, setting: SettingOverride)>, _ session: ClusterSession,
-        completion: @escaping () -> Void
-    ) {
-        guard let (owner, setting) = changes.first else { return completion() }
-        session.admin.settings.alter(of: owner, [setting]) { result in
-            switch result {
-            case .success: session.write(setting.report(for: owner, output))
-            case .failure(let error):
+    private func set(_ changes: [(owner: SettingsOwner, setting: SettingOverride)], _ session: ClusterSession) throws {
+        for (owner, setting) in changes {
+            do {
+                try session.call { session.admin.settings.alter(of: owner, [setting], completion: $0) }
+                session.write(setting.report(for: owner, output))
+            } catch let error as ClientError {
                 session.write(
                     output.choose(
                         "\(setting.name) is not set: \(error)".onOneLine + "\n", result: "failed",
                         ["name": .string(setting.name), "error": .string("\(error)")]))
             }
-            set(changes.dropFirst(), session, completion: completion)
         }
     }
 
     private func show(_ status: MirrorStatus, _ session: ClusterSession) {
         if output.json {
             session.write(status.jsonLine)
-            return session.finish()
+            return
         }
         let state = [
             "mirror \(name): \(status.mirrorState)", counted(status.topics.count, "topic"),
@@ -124,7 +133,7 @@ struct ImportCommand: ParsableCommand {
         ]
         guard status.mirrorState != .promoted else {
             session.write("mirror \(name): promoted. The switch is done, and nothing is mirrored any more.\n")
-            return session.finish()
+            return
         }
         let isKnown = status.rows.allSatisfy { $0.partition.lag != nil }
         let lag = isKnown ? ["\(counted(status.lag, "offset")) behind"] : []
@@ -142,6 +151,7 @@ struct ImportCommand: ParsableCommand {
               5. Start the clients with this cluster's address.
 
             """)
-        session.finish()
     }
 }
+
+extension ClusterSession: BlockingSession {}

@@ -41,47 +41,44 @@ struct MirrorCreateCommand: ParsableCommand {
     func run() throws {
         let mirror = try NewMirror(name, topics: topics, source, options)
         try ClusterSession.runOnMirrors(connection) { session in
-            refuseExistingTopics(of: mirror, session: session) { create(mirror, session: session) }
+            try refuseExistingTopics(of: mirror, session: session)
+            try create(mirror, session: session)
         }
     }
 
     /// A pattern may match topics that are left alone, but a topic that is named has to be mirrored.
-    private func refuseExistingTopics(
-        of mirror: NewMirror, session: ClusterSession, otherwise proceed: @escaping () -> Void
-    ) {
+    private func refuseExistingTopics(of mirror: NewMirror, session: ClusterSession) throws {
         let selection = mirror.settings.topics
         let patterns = topics.flatMap { $0.split(separator: ",") }.map(String.init)
         let names = patterns.filter { !$0.hasSuffix("*") && selection.selects($0) }.map(selection.targetName)
-        let described = session.orFail { (cluster: ClusterMetadata) in
-            let existing = names.filter { cluster.topics[$0] != nil }
-            guard !existing.isEmpty else { return proceed() }
-            session.admin.mirrors.send(MirrorCommand(.describe, mirror.name), doing: "describing a mirror") { result in
-                // If the command is run twice, the mirror's name is the error to report.
-                if case .success = result { return proceed() }
-                session.refuse(
-                    "no mirror was created: this cluster has \(listed("topic", existing)) already",
-                    advice: "A mirror never overwrites a topic. Delete it first, or add --prefix.")
-            }
+        let cluster = try session.call { session.client.describeCluster(topics: names, completion: $0) }
+        let existing = names.filter { cluster.topics[$0] != nil }
+        guard !existing.isEmpty else { return }
+        let described = try session.wait {
+            session.admin.mirrors.send(
+                MirrorCommand(.describe, mirror.name), doing: "describing a mirror", completion: $0)
         }
-        session.client.describeCluster(topics: names, completion: described)
+        // If the command is run twice, the mirror's name is the error to report.
+        if case .success = described { return }
+        throw CommandFailure(
+            "no mirror was created: this cluster has \(listed("topic", existing)) already".onOneLine,
+            advice: "A mirror never overwrites a topic. Delete it first, or add --prefix.")
     }
 
-    private func create(_ mirror: NewMirror, session: ClusterSession) {
-        session.mirrorSession().create(mirror) { status in
-            let mirroredNames = status.topics.map(\.name)
-            session.write(
-                output.choose(
-                    "created mirror \(mirror.name): "
-                        + (mirroredNames.isEmpty
-                            ? "no topic is mirrored yet\n" : "mirroring \(named(mirroredNames))\n"),
-                    result: "created", of: status.json)
-            )
-            for remark in status.remarks + status.contextLines {
-                session.terminal.writeError("note: \(remark.onOneLine)\n")
-            }
-            session.terminal.writeError("'\(session.hint("martlet mirror status"))' shows how far it is.\n")
-            session.finish()
+    private func create(_ mirror: NewMirror, session: ClusterSession) throws {
+        let status = try session.runMirrorTool { $0.create(mirror, completion: $1) }
+        let mirroredNames = status.topics.map(\.name)
+        session.write(
+            output.choose(
+                "created mirror \(mirror.name): "
+                    + (mirroredNames.isEmpty
+                        ? "no topic is mirrored yet\n" : "mirroring \(named(mirroredNames))\n"),
+                result: "created", of: status.json)
+        )
+        for remark in status.remarks + status.contextLines {
+            session.terminal.writeError("note: \(remark.onOneLine)\n")
         }
+        session.terminal.writeError("'\(session.hint("martlet mirror status"))' shows how far it is.\n")
     }
 }
 
@@ -178,15 +175,11 @@ struct MirrorRecopyCommand: ParsableCommand {
         try confirmation.confirmDeletion(
             of: "all that was mirrored into \(listed("topic", topics))", at: connection.bootstrap.argumentText)
         try ClusterSession.runOnMirrors(connection) { session in
-            let mirrors = session.mirrorSession()
-            mirrors.send(MirrorCommand(.recopy, name, topics: topics)) { _ in
-                // The round creates the topics again, so that the next command finds them.
-                mirrors.synchronize(mirror: name) { _ in
-                    let line = "deleted \(named(topics)), to be mirrored anew\n"
-                    session.write(output.choose(line, result: "recopying", ["name": .string(name)]))
-                    session.finish()
-                }
-            }
+            try session.send(MirrorCommand(.recopy, name, topics: topics))
+            // The round creates the topics again, so that the next command finds them.
+            _ = try session.runMirrorTool { $0.synchronize(mirror: name, completion: $1) }
+            let line = "deleted \(named(topics)), to be mirrored anew\n"
+            session.write(output.choose(line, result: "recopying", ["name": .string(name)]))
         }
     }
 }
@@ -212,10 +205,8 @@ extension MirrorCommand {
         _ connection: ClusterOptions, _ output: OutputOptions, result: String
     ) throws {
         try ClusterSession.runOnMirrors(connection) { session in
-            session.mirrorSession().send(self) { _ in
-                session.write(output.choose("\(result) \(name)\n", result: result, ["name": .string(name)]))
-                session.finish()
-            }
+            try session.send(self)
+            session.write(output.choose("\(result) \(name)\n", result: result, ["name": .string(name)]))
         }
     }
 }

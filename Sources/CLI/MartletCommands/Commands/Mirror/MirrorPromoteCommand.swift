@@ -42,13 +42,15 @@ struct MirrorPromoteCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.runOnMirrors(connection) { session in
-            let promotion = Promotion(
-                of: name, topics: topics, quietMs: Int64(quiet) * 1_000, skippedGroups: skipGroup,
-                session.mirrorSession()
-            ) {
-                show($0, warnings: $1, session)
+            let (status, warnings): (MirrorStatus, [String]) = try session.runMirrorTool { tool, completion in
+                let promotion = Promotion(
+                    of: name, topics: topics, quietMs: Int64(quiet) * 1_000, skippedGroups: skipGroup, tool
+                ) {
+                    completion(($0, $1))
+                }
+                if now { promotion.promoteNow() } else { promotion.awaitEnd() }
             }
-            if now { promotion.promoteNow() } else { promotion.awaitEnd() }
+            show(status, warnings: warnings, session)
         }
     }
 
@@ -63,6 +65,5 @@ struct MirrorPromoteCommand: ParsableCommand {
         text += warnings.map { "\($0.onOneLine)\n" }.joined()
         let subject = status.json.merging(JSON(members: ["warnings": .strings(warnings)]))
         session.write(output.choose(text, result: "promoted", of: subject))
-        session.finish()
     }
 }

@@ -20,23 +20,21 @@ struct MirrorListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.runOnMirrors(connection) { session in
-            session.mirrorSession().send(MirrorCommand(.describe, "")) { mirrors in
-                if output.json {
-                    session.write(mirrors.jsonLines)
-                    return session.finish()
-                }
-                var table = TextTable(
-                    ["mirror", "source", "selects", "state", "topics", "lag", "behind"], overflow: .wrap)
-                for each in mirrors {
-                    table.append([
-                        each.name, each[.source] ?? "", each[.topics] ?? "", each.stateText, "\(each.topics.count)",
-                        "\(each.lag)",
-                        each.behindText,
-                    ])
-                }
-                if table.isEmpty { session.noteNoMirrors() } else { session.write(table.fitted) }
-                session.finish()
+            let mirrors = try session.send(MirrorCommand(.describe, ""))
+            if output.json {
+                session.write(mirrors.jsonLines)
+                return
             }
+            var table = TextTable(
+                ["mirror", "source", "selects", "state", "topics", "lag", "behind"], overflow: .wrap)
+            for each in mirrors {
+                table.append([
+                    each.name, each[.source] ?? "", each[.topics] ?? "", each.stateText, "\(each.topics.count)",
+                    "\(each.lag)",
+                    each.behindText,
+                ])
+            }
+            if table.isEmpty { session.noteNoMirrors() } else { session.write(table.fitted) }
         }
     }
 }
@@ -67,14 +65,13 @@ struct MirrorStatusCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.runOnMirrors(connection) { session in
-            session.mirrorSession().send(MirrorCommand(.describe, name ?? "")) { mirrors in
-                if mirrors.isEmpty { session.noteNoMirrors() }
-                let texts = mirrors.map {
-                    json ? "\($0.json)\n" : $0.text(session.terminal.outputStyle, hint: session.hint)
-                }
-                session.write(texts.joined(separator: json ? "" : "\n"))
-                session.finish(mirrors.contains(where: \.isTroubled) ? .failure : .success)
+            let mirrors = try session.send(MirrorCommand(.describe, name ?? ""))
+            if mirrors.isEmpty { session.noteNoMirrors() }
+            let texts = mirrors.map {
+                json ? "\($0.json)\n" : $0.text(session.terminal.outputStyle, hint: session.hint)
             }
+            session.write(texts.joined(separator: json ? "" : "\n"))
+            if mirrors.contains(where: \.isTroubled) { throw ExitCode.failure }
         }
     }
 }

@@ -46,29 +46,30 @@ struct MirrorRunCommand: ParsableCommand {
         let mirror = try NewMirror(
             name, topics: topics, source, options, defaults: [.isAttended: "true", .state: "running"])
         try ClusterSession.run(connection) { session in
-            session.admin.mirrors.areSupported(
-                completion: session.orFail { hasMirrors in
-                    let tool = session.mirrorSession()
-                    if hasMirrors {
-                        return AttendedMirror(mirror, untilEnd: untilEnd, tool) { show($0, of: mirror, session) }
-                            .start()
-                    }
-                    let client = tool.connect(
-                        to: source.addresses ?? [], security: source.settings.security, of: mirror.name)
-                    MirrorExport(mirror, from: client, untilEnd: untilEnd, tool) { show($0, of: mirror, session) }
-                        .start()
-                })
+            let hasMirrors = try session.call(session.admin.mirrors.areSupported)
+            if hasMirrors {
+                let outcome = try session.runMirrorTool {
+                    AttendedMirror(mirror, untilEnd: untilEnd, $0, completion: $1).start()
+                }
+                return try show(outcome, of: mirror, session)
+            }
+            let summary: MirrorExport.Summary = try session.runMirrorTool { tool, completion in
+                let client = tool.connect(
+                    to: source.addresses ?? [], security: source.settings.security, of: mirror.name)
+                MirrorExport(mirror, from: client, untilEnd: untilEnd, tool, completion: completion).start()
+            }
+            try show(summary, of: mirror, session)
         }
     }
 
-    private func show(_ outcome: AttendedMirror.Outcome, of mirror: NewMirror, _ session: ClusterSession) {
+    private func show(_ outcome: AttendedMirror.Outcome, of mirror: NewMirror, _ session: ClusterSession) throws {
         switch outcome {
         case .stopped(let state):
             session.write(
                 output.choose(
                     "\(mirror.name) is \(state)\n",
                     object: JSON(members: ["name": .string(mirror.name), "state": .string("\(state)")])))
-            session.finish(state == .promoted ? .success : .failure)
+            guard state == .promoted else { throw ExitCode.failure }
         case .paused(let mirrors, let reason):
             session.write(
                 output.json
@@ -77,11 +78,15 @@ struct MirrorRunCommand: ParsableCommand {
             session.terminal.writeError(
                 "Run the same command again to mirror more; '\(session.hint("martlet mirror promote \(mirror.name) --now"))' lets the mirrored topics take records.\n"
             )
-            session.finish(reason == .reachedEnd ? .success : reason == .halted ? .failure : .interrupted)
+            switch reason {
+            case .reachedEnd: break
+            case .halted: throw ExitCode.failure
+            case .interrupted: throw ExitCode.interrupted
+            }
         }
     }
 
-    private func show(_ summary: MirrorExport.Summary, of mirror: NewMirror, _ session: ClusterSession) {
+    private func show(_ summary: MirrorExport.Summary, of mirror: NewMirror, _ session: ClusterSession) throws {
         var table = TextTable(["partition", "source offset", "target offset"], indentation: 2)
         for exported in summary.exports {
             table.append(["\(exported.name)", "\(exported.sourceOffset)", "\(exported.targetOffset)"])
@@ -95,6 +100,6 @@ struct MirrorRunCommand: ParsableCommand {
                 head.joined(separator: "  ") + "\n" + (table.isEmpty ? "" : table.fitted), object: summary.json))
         session.terminal.writeError(
             "Run the same command again to mirror more, as long as nothing else is written to the mirrored topics.\n")
-        session.finish(summary.isInterrupted ? .interrupted : .success)
+        if summary.isInterrupted { throw ExitCode.interrupted }
     }
 }

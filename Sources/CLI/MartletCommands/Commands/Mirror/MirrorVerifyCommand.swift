@@ -39,13 +39,10 @@ struct MirrorVerifyCommand: ParsableCommand {
             name: name, topics: topics, sourceAddresses: source.addresses, sourceSecurity: source.settings.security,
             bytesPerSecond: rate?.bytesPerSecond)
         try ClusterSession.run(connection) { session in
-            VerificationPlan(request, session.mirrorSession()) { report in
-                session.write(
-                    json
-                        ? report.objects.map { "\($0)\n" }.joined() : report.text(width: Terminal.size?.columns ?? .max)
-                )
-                session.finish(report.isEqual ? .success : .failure)
-            }.start()
+            let report = try session.runMirrorTool { VerificationPlan(request, $0, completion: $1).start() }
+            session.write(
+                json ? report.objects.map { "\($0)\n" }.joined() : report.text(width: Terminal.size?.columns ?? .max))
+            guard report.isEqual else { throw ExitCode.failure }
         }
     }
 }

@@ -73,12 +73,13 @@ struct QueueCreateCommand: ParsableCommand {
         for setting in settings { queue.groupSettings[setting.key] = setting.value }
         try ClusterSession.run(connection) { session in
             let creation = QueueCreation(queue, client: session.client)
-            creation.run { result in
-                switch result {
-                case .success: showSuccess(of: creation, in: session)
-                case .failure(let error): showFailure(error, of: creation, in: session)
-                }
+            do {
+                try session.call(creation.run)
+            } catch {
+                showFailure(error, of: creation, in: session)
+                throw ExitCode.failure
             }
+            showSuccess(of: creation, in: session)
         }
     }
 
@@ -86,14 +87,16 @@ struct QueueCreateCommand: ParsableCommand {
         let result = creation.hasChangedAnything ? "created" : "unchanged"
         session.write(output.choose(creation.outcomeText + creation.nextStepsText, result: result, of: creation.json))
         if let warning = creation.warning { session.terminal.warn(warning) }
-        session.finish()
     }
 
-    private func showFailure(_ error: ClientError, of creation: QueueCreation, in session: ClusterSession) {
+    /// It also says how far an interrupted creation has come.
+    private func showFailure(_ error: any Error, of creation: QueueCreation, in session: ClusterSession) {
         if creation.hasChangedAnything {
             session.write(output.choose(creation.outcomeText, result: "incomplete", of: creation.json))
         }
-        session.report(error, changing: settings.map(\.key), of: .group(creation.queue.group))
+        if let error = error as? ClientError {
+            session.report(error, changing: settings.map(\.key), of: .group(creation.queue.group))
+        }
         if creation.hasChangedAnything {
             session.terminal.writeError("The queue is not complete. Repeat the command to finish it.\n")
         }
@@ -107,7 +110,6 @@ struct QueueCreateCommand: ParsableCommand {
             let advice = "Choose another name. Or, to make these part of the queue, change them and repeat the command:"
             session.terminal.writeError(advice + "\n" + commands.map { "  \($0)\n" }.joined())
         }
-        session.finish(.failure)
     }
 }
 

@@ -29,21 +29,17 @@ struct QueueDeleteCommand: ParsableCommand {
             of: "queue \(name) with all jobs and dead letters", at: connection.bootstrap.argumentText)
         try ClusterSession.run(connection) { session in
             let deletion = QueueDeletion(name: name, group: group, client: session.client)
-            deletion.run { result in
-                switch result {
-                case .success:
-                    show(deletion, as: "deleted", in: session)
-                    session.finish()
-                case .failure(let error) where deletion.deletedParts.isEmpty:
-                    session.fail(error)
-                case .failure(let error):
-                    show(deletion, as: "incomplete", in: session)
-                    session.report(error)
-                    session.terminal.writeError(
-                        "To delete the rest, repeat the command with --group \(deletion.group.onOneLine).\n")
-                    session.finish(.failure)
-                }
+            do {
+                try session.call { deletion.run(completion: $0) }
+            } catch {
+                guard !deletion.deletedParts.isEmpty else { throw error }
+                show(deletion, as: "incomplete", in: session)
+                if let error = error as? ClientError { session.report(error) }
+                session.terminal.writeError(
+                    "To delete the rest, repeat the command with --group \(deletion.group.onOneLine).\n")
+                throw ExitCode.failure
             }
+            show(deletion, as: "deleted", in: session)
         }
     }
 

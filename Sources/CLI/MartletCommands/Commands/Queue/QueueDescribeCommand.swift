@@ -23,28 +23,30 @@ struct QueueDescribeCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.queues.list(topic: name, completion: $0) }) { queues in
-                if let problem = queues.problems.first { return session.fail(problem) }
-                guard !queues.items.isEmpty else {
-                    return session.refuse(
-                        "no share group has a position in \(name.onOneLine)", "'martlet queue list' shows the queues.")
-                }
-                describe(queues.items[...], in: session, hasFailed: false)
+            let queues = try session.call { session.admin.queues.list(topic: name, completion: $0) }
+            if let problem = queues.problems.first { throw problem }
+            guard !queues.items.isEmpty else {
+                throw CommandFailure(
+                    "no share group has a position in \(name.onOneLine)",
+                    advice: "'martlet queue list' shows the queues.")
             }
+            try describe(queues.items, in: session)
         }
     }
 
-    private func describe(_ queues: ArraySlice<QueueSummary>, in session: ClusterSession, hasFailed: Bool) {
-        guard let queue = queues.first else { return session.finish(hasFailed ? .failure : .success) }
-        session.call({ session.admin.groups.report(on: queue.groupName, completion: $0) }) { report in
+    private func describe(_ queues: [QueueSummary], in session: ClusterSession) throws {
+        var hasFailed = false
+        for queue in queues {
+            let report = try session.call { session.admin.groups.report(on: queue.groupName, completion: $0) }
             if json {
                 session.write("\(queue.json.merging(JSON(members: ["report": report.json])))\n")
             } else {
                 session.write(report.text(session.terminal.outputStyle) + settingsText(of: queue))
             }
             let hasProblems = session.reportProblems(of: report)
-            describe(queues.dropFirst(), in: session, hasFailed: hasFailed || hasProblems)
+            if hasProblems { hasFailed = true }
         }
+        if hasFailed { throw ExitCode.failure }
     }
 
     private func settingsText(of queue: QueueSummary) -> String {

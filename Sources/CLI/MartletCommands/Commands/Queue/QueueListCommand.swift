@@ -19,18 +19,17 @@ struct QueueListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.call({ session.admin.queues.list(completion: $0) }) { queues in
-                if format.json {
-                    session.write(queues.items.jsonLines)
-                } else if format.long || session.terminal.isOutputInteractive {
-                    session.write(table(of: queues.items))
-                } else {
-                    let names = Set(queues.items.flatMap(\.group.topics)).sorted()
-                    session.write(names.map { "\($0)\n" }.joined())
-                }
-                for problem in queues.problems { session.report(problem) }
-                session.finish(queues.problems.isEmpty ? .success : .failure)
+            let queues = try session.call { session.admin.queues.list(completion: $0) }
+            if format.json {
+                session.write(queues.items.jsonLines)
+            } else if format.long || session.terminal.isOutputInteractive {
+                session.write(table(of: queues.items))
+            } else {
+                let names = Set(queues.items.flatMap(\.group.topics)).sorted()
+                session.write(names.map { "\($0)\n" }.joined())
             }
+            for problem in queues.problems { session.report(problem) }
+            guard queues.problems.isEmpty else { throw ExitCode.failure }
         }
     }
 

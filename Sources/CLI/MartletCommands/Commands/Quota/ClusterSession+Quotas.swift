@@ -5,21 +5,17 @@ import MartletPlainText
 import MartletTextFormats
 
 extension ClusterSession {
-    /// Changes the quotas of an entity under each spelling that the brokers have of it, or fails the command.
+    /// Changes the quotas of an entity under each spelling that the brokers have of it.
     ///
-    /// - Parameter completion: gets what was stored before.
-    func alterQuotas(
-        of entity: QuotaEntity, _ changes: [(key: String, value: Double?)],
-        completion: @escaping ([DescribedQuotas]) -> Void
-    ) {
-        call({ admin.quotas.find(entity, completion: $0) }) { [self] found in
-            let stored = found.filter { $0.entity.count == entity.count }
-            let spellings = stored.isEmpty ? [entity] : stored.map(\.entity)
-            let altered = orFail { (_: Void) in completion(stored) }
-            client.changeEach(spellings, completion: altered) { spelling, next in
-                self.admin.quotas.alter(of: spelling, changes, completion: next)
-            }
+    /// - Returns: what was stored before.
+    @discardableResult
+    func alterQuotas(of entity: QuotaEntity, _ changes: [(key: String, value: Double?)]) throws -> [DescribedQuotas] {
+        let found = try call { admin.quotas.find(entity, completion: $0) }
+        let stored = found.filter { $0.entity.count == entity.count }
+        for spelling in stored.isEmpty ? [entity] : stored.map(\.entity) {
+            try call { admin.quotas.alter(of: spelling, changes, completion: $0) }
         }
+        return stored
     }
 
     /// Prints that a quota was set or, for nil, removed.

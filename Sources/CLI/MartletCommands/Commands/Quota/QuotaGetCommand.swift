@@ -23,12 +23,8 @@ struct QuotaGetCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.admin.quotas.find(target.entity) { result in
-                switch result {
-                case .failure(let error): session.fail(error)
-                case .success(let quotas): show(quotas.sorted { $0.entity.text < $1.entity.text }, session)
-                }
-            }
+            let quotas = try session.call { session.admin.quotas.find(target.entity, completion: $0) }
+            show(quotas.sorted { $0.entity.text < $1.entity.text }, session)
         }
     }
 
@@ -46,6 +42,5 @@ struct QuotaGetCommand: ParsableCommand {
             }
             session.write(table.fitted)
         }
-        session.finish()
     }
 }

@@ -34,13 +34,11 @@ struct QuotaSetCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.alterQuotas(of: target.entity, quotas.map { ($0.key, $0.value) }) { _ in
-                for quota in quotas { session.report(quota: quota.key, value: quota.value, of: target.entity, output) }
-                let names = [target.user, target.clientId].compactMap { $0 }
-                session.warn(names.compactMap(Misspelling.init(ofName:)).map { "this quota may limit nobody. \($0)" })
-                guard let user = target.user else { return session.finish() }
-                session.noteIfUnknown(.user(user)) { session.finish() }
-            }
+            try session.alterQuotas(of: target.entity, quotas.map { ($0.key, $0.value) })
+            for quota in quotas { session.report(quota: quota.key, value: quota.value, of: target.entity, output) }
+            let names = [target.user, target.clientId].compactMap { $0 }
+            session.warn(names.compactMap(Misspelling.init(ofName:)).map { "this quota may limit nobody. \($0)" })
+            if let user = target.user { try session.noteIfUnknown(.user(user)) }
         }
     }
 }

@@ -29,11 +29,12 @@ struct QuotaUnsetCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.alterQuotas(of: target.entity, keys.map { ($0, nil) }) { finish(before: $0, session) }
+            let stored = try session.alterQuotas(of: target.entity, keys.map { ($0, nil) })
+            try showRemoval(from: stored, session)
         }
     }
 
-    private func finish(before stored: [DescribedQuotas], _ session: ClusterSession) {
+    private func showRemoval(from stored: [DescribedQuotas], _ session: ClusterSession) throws {
         var status = ExitCode.success
         for key in keys {
             if stored.contains(where: { $0.values[key] != nil }) {
@@ -46,6 +47,6 @@ struct QuotaUnsetCommand: ParsableCommand {
                 session.terminal.warn("a mirror may set \(key) again, unless you remove it at the source")
             }
         }
-        session.finish(status)
+        try status.throwUnlessSuccess()
     }
 }

@@ -153,27 +153,25 @@ struct ConsumeCommand: ParsableCommand {
         try ClusterSession.run(connection, createsTopics: true) { session in
             var output = format.output(decoder: RecordDecoder(schemas: decoder, formats: binary.formats), session)
             output.filter = filter
-            session.findPartitions(of: topics, numbers: partition) { partitions in
-                let names = Set(partitions.map(\.topic)).sorted()
-                if isolationLevel == .readCommitted, !isBounded, !share {
-                    heldRecords = session.watchHeldRecords(of: Set(names), numbers: partition)
-                }
-                guard let group else { return read(partitions, now: now, to: output, session) }
-                if share {
-                    return ShareConsumeRun(
-                        session: session, group: group, topics: names, type: acknowledge.type, reason: reason,
-                        limit: count, output: output
-                    ).start()
-                }
-                var membership = GroupConsumerConfiguration(group: group, topics: names)
-                membership.start = (from ?? .end).position(now: now)
-                membership.fetching = configuration
-                membership.fetching.offsetReset = membership.start
-                session.refuseTimeAsOffset(from, in: partitions) { [membership] in
-                    let run = GroupConsumeRun(session: session, configuration: membership, limit: count, output: output)
-                    if untilEnd { run.start(untilEndOf: partitions) } else { run.start() }
-                }
+            let partitions = try session.findPartitions(of: topics, numbers: partition)
+            let names = Set(partitions.map(\.topic)).sorted()
+            if isolationLevel == .readCommitted, !isBounded, !share {
+                heldRecords = session.watchHeldRecords(of: Set(names), numbers: partition)
             }
+            guard let group else { return try read(partitions, now: now, to: output, session) }
+            if share {
+                return try ShareConsumeRun(
+                    session: session, group: group, topics: names, type: acknowledge.type, reason: reason,
+                    limit: count, output: output
+                ).run()
+            }
+            var membership = GroupConsumerConfiguration(group: group, topics: names)
+            membership.start = (from ?? .end).position(now: now)
+            membership.fetching = configuration
+            membership.fetching.offsetReset = membership.start
+            try session.refuseTimeAsOffset(from, in: partitions)
+            let member = GroupConsumeRun(session: session, configuration: membership, limit: count, output: output)
+            if untilEnd { try member.run(untilEndOf: partitions) } else { try member.run() }
         }
         if let failure = decoder?.failure ?? filter?.decoder.schemas?.failure { throw failure }
         if let filter, filter.unjudged.count > 0 { throw ExitCode.failure }
@@ -196,18 +194,18 @@ struct ConsumeCommand: ParsableCommand {
     private var isolationLevel: IsolationLevel { isolation?.level ?? .readCommitted }
 
     private func read(_ partitions: [TopicPartition], now: WallTime, to output: RecordOutput, _ session: ClusterSession)
+        throws
     {
         let start = from ?? (isBounded ? .beginning : .end)
         let level = isolationLevel
-        ReadingBounds.lookUp(partitions, from: start, now: now, hasEnd: isBounded, isolationLevel: level, session) {
-            bounds in
-            guard let last else {
-                return ConsumeRun(
-                    session: session, bounds: bounds, limit: count, output: output, configuration: configuration
-                ).start(readsAddedPartitions: partition.isEmpty && !isBounded)
-            }
-            session.writeNewest(last, in: bounds, isolationLevel: level, to: output)
+        let bounds = try ReadingBounds.lookUp(
+            partitions, from: start, now: now, hasEnd: isBounded, isolationLevel: level, session)
+        guard let last else {
+            return try ConsumeRun(
+                session: session, bounds: bounds, limit: count, output: output, configuration: configuration
+            ).run(readsAddedPartitions: partition.isEmpty && !isBounded)
         }
+        try session.writeNewest(last, in: bounds, isolationLevel: level, to: output)
     }
 
     private var configuration: ConsumerConfiguration {

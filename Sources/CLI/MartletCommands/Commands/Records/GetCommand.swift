@@ -60,18 +60,13 @@ struct GetCommand: ParsableCommand {
                 return (output.text(of: record, partition), partition, record.value == nil ? place : nil)
             }
             let lookup = KeyLookup(key: Array(key.utf8), decoder: keyDecoder, client: session.client)
-            let finish = session.orFail { (found: KeyLookup.Found<Found>?) in
-                lookup.unjudged.report()
-                if let found { warnOfMisplacedTombstone(found, session) }
-                show(found?.record, isCertain: lookup.unjudged.count == 0, session)
-            }
-            session.findPartitions(of: [topic], numbers: partition) {
-                ReadingBounds.lookUp(
-                    $0, from: .beginning, now: .current(), hasEnd: true, isolationLevel: .readCommitted, session
-                ) {
-                    lookup.find(in: $0.ranges, copy: copy, completion: finish)
-                }
-            }
+            let partitions = try session.findPartitions(of: [topic], numbers: partition)
+            let bounds = try ReadingBounds.lookUp(
+                partitions, from: .beginning, now: .current(), hasEnd: true, isolationLevel: .readCommitted, session)
+            let found = try session.call { lookup.find(in: bounds.ranges, copy: copy, completion: $0) }
+            lookup.unjudged.report()
+            if let found { warnOfMisplacedTombstone(found, session) }
+            try show(found?.record, isCertain: lookup.unjudged.count == 0, session)
         }
         if let failure = decoder?.failure { throw failure }
     }
@@ -87,16 +82,16 @@ struct GetCommand: ParsableCommand {
     }
 
     /// - Parameter isCertain: false if a record that could not be judged may be the key's latest.
-    private func show(_ found: Found?, isCertain: Bool, _ session: ClusterSession) {
+    private func show(_ found: Found?, isCertain: Bool, _ session: ClusterSession) throws {
         guard isCertain else {
             if let found, found.deletion == nil || format.json { session.write(found.text) }
-            return session.finish(.failure)
+            throw ExitCode.failure
         }
         guard let found else {
-            return session.refuse("\(topic) has no record with the key \(key.onOneLine)", nil, status: Self.notFound)
+            throw CommandFailure("\(topic) has no record with the key \(key.onOneLine)", status: Self.notFound)
         }
         if found.deletion == nil || format.json { session.write(found.text) }
-        guard let deletion = found.deletion else { return session.finish() }
-        session.refuse("the key \(key.onOneLine) was deleted at \(deletion)", nil, status: Self.notFound)
+        guard let deletion = found.deletion else { return }
+        throw CommandFailure("the key \(key.onOneLine) was deleted at \(deletion)", status: Self.notFound)
     }
 }

@@ -160,12 +160,12 @@ struct ProduceCommand: ParsableCommand {
             isQuiet: quiet, prompt: nil, requestSizeOption: "--max-request-size",
             deliveryTimeoutOption: "--delivery-timeout")
         try ClusterSession.run(connection, createsTopics: true) { session in
-            ProduceRun(
+            try ProduceRun(
                 session: session, parser: parser, encoding: binary ? .exactBytes : .text,
                 configuration: producerConfiguration,
                 commitEvery: transaction.commitEvery, messages: messages,
                 findRegistry: { registry.findClient(connection, in: session, completion: $0) }
-            ).start()
+            ).run()
         }
     }
 

@@ -61,33 +61,28 @@ struct ReplayCommand: ParsableCommand {
             connection: connection)
         defer { filter.warnOfMissingFields() }
         try ClusterSession.run(connection) { session in
-            session.call({
+            _ = try session.call {
                 session.admin.topics.find(PartitionSelection(topic: target, partitions: nil), completion: $0)
-            }) { _ in
-                select(session, now: now) { selection in
-                    ReplayRun(
-                        selection, filter, isolationLevel: isolation.level, to: mode.execute ? target : nil, session
-                    ) {
-                        show($0, session)
-                    }.start()
-                }
             }
+            let selection = try select(session, now: now)
+            let replay = ReplayRun(
+                selection, filter, isolationLevel: isolation.level, to: mode.execute ? target : nil, session)
+            let outcome = try replay.run()
+            show(outcome, session)
+            try outcome.status.throwUnlessSuccess()
         }
     }
 
-    private func select(_ session: ClusterSession, now: WallTime, completion: @escaping (RecordSelection) -> Void) {
+    private func select(_ session: ClusterSession, now: WallTime) throws -> RecordSelection {
         let numbers = partition.isEmpty ? Array(offsets.keys) : partition
         let selection = PartitionSelection(topic: source, partitions: numbers.isEmpty ? nil : numbers)
-        session.call({ session.admin.topics.find(selection, completion: $0) }) { partitions in
-            let id = session.client.metadata.topics[source]?.id ?? .zero
-            ReadingBounds.lookUp(
-                partitions, from: from, now: now, hasEnd: true, isolationLevel: isolation.level, session
-            ) {
-                var records = RecordSelection(topic: source, topicID: id, ranges: $0.ranges, unavailable: [])
-                records.setLeaderEpochs(from: session.client.metadata)
-                completion(records)
-            }
-        }
+        let partitions = try session.call { session.admin.topics.find(selection, completion: $0) }
+        let id = session.client.metadata.topics[source]?.id ?? .zero
+        let bounds = try ReadingBounds.lookUp(
+            partitions, from: from, now: now, hasEnd: true, isolationLevel: isolation.level, session)
+        var records = RecordSelection(topic: source, topicID: id, ranges: bounds.ranges, unavailable: [])
+        records.setLeaderEpochs(from: session.client.metadata)
+        return records
     }
 
     private func show(_ outcome: ReplayRun.Outcome, _ session: ClusterSession) {
@@ -120,7 +115,6 @@ struct ReplayCommand: ParsableCommand {
         } else if outcome.matches > 0 {
             session.terminal.writeError("nothing was written; add --execute to do it\n")
         }
-        session.finish(outcome.status)
     }
 }
 

@@ -31,28 +31,25 @@ struct RemoteCheckpointCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            let deadline = session.eventLoop.now + .seconds(Int64(retryFor))
-            runRound(session, deadline: deadline, attempt: 1)
+            let status = try writeCompletePoint(session)
+            session.write(output.choose("wrote the restore point \(status.point.onOneLine)\n", object: status.json))
         }
     }
 
-    private func runRound(_ session: ClusterSession, deadline: MonotonicTime, attempt: Int) {
-        let ended = session.orFail { (status: ManageBackupResponse) in
-            if status.isPointComplete {
-                session.write(output.choose("wrote the restore point \(status.point.onOneLine)\n", object: status.json))
-                return session.finish()
-            }
-            let wait = Self.backoff.wait(afterFailures: attempt)
-            let isLossFinal = attempt >= Self.roundsDespiteLoss && status.damage.contains { $0.kind == .lost }
+    private func writeCompletePoint(_ session: ClusterSession) throws -> ManageBackupResponse {
+        let deadline = session.eventLoop.now + .seconds(Int64(retryFor))
+        var failures = 0
+        while true {
+            let status = try session.call { session.admin.backup.send(.checkpoint, completion: $0) }
+            if status.isPointComplete { return status }
+            failures += 1
+            let wait = Self.backoff.wait(afterFailures: failures)
+            let isLossFinal = failures >= Self.roundsDespiteLoss && status.damage.contains { $0.kind == .lost }
             guard session.eventLoop.now + wait < deadline, !isLossFinal else {
                 let reasons = status.problems + (status.recoveringPartitions > 0 ? [status.recoveryText] : [])
-                return session.refuse(
-                    "the restore point is partial or damaged: \(reasons.joined(separator: "; "))", nil)
+                throw CommandFailure("the restore point is partial or damaged: \(reasons.joined(separator: "; "))")
             }
-            session.eventLoop.schedule(after: wait) {
-                runRound(session, deadline: deadline, attempt: attempt + 1)
-            }
+            try session.sleep(for: wait)
         }
-        session.admin.backup.send(.checkpoint, completion: ended)
     }
 }

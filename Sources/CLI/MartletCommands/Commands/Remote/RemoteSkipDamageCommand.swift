@@ -26,12 +26,9 @@ struct RemoteSkipDamageCommand: ParsableCommand {
             warning: "The damaged records are lost. If tombstones are among them, deleted keys come back",
             action: "Skip the damaged records", declined: "nothing is skipped")
         try ClusterSession.run(connection) { session in
-            let stored = session.orFail { (status: ManageBackupResponse) in
-                let count = counted(status.recoveringPartitions, "recovering partition")
-                session.write(output.choose("damaged records are skipped in \(count)\n", result: "skipping"))
-                session.finish()
-            }
-            session.admin.backup.send(.skipDamage, completion: stored)
+            let status = try session.call { session.admin.backup.send(.skipDamage, completion: $0) }
+            let count = counted(status.recoveringPartitions, "recovering partition")
+            session.write(output.choose("damaged records are skipped in \(count)\n", result: "skipping"))
         }
     }
 }

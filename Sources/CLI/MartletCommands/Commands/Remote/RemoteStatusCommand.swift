@@ -31,23 +31,26 @@ struct RemoteStatusCommand: ParsableCommand {
     @OptionGroup(title: "Connection options") var connection: ClusterOptions
 
     func run() throws {
-        try ClusterSession.run(connection) { describe($0, lastProgress: "") }
+        try ClusterSession.run(connection) { session in
+            let status = try findStatus(session)
+            if wait { session.terminal.writeError("no partition has to be downloaded any more\n") }
+            session.write(output.choose(status.text, object: status.json))
+            let isRestored = wait && status.kind != .notConfigured
+            if !isRestored, let reason = status.failureReason { throw CommandFailure(reason) }
+        }
     }
 
-    private func describe(_ session: ClusterSession, lastProgress: String) {
-        let described = session.orFail { (status: ManageBackupResponse) in
-            guard wait, status.recoveringPartitions > 0 else {
-                if wait { session.terminal.writeError("no partition has to be downloaded any more\n") }
-                session.write(output.choose(status.text, object: status.json))
-                let isRestored = wait && status.kind != .notConfigured
-                guard !isRestored, let reason = status.failureReason else { return session.finish() }
-                return session.refuse(reason, nil)
-            }
+    /// With `--wait`, shows the progress until no partition recovers.
+    private func findStatus(_ session: ClusterSession) throws -> ManageBackupResponse {
+        var lastProgress = ""
+        while true {
+            let status = try session.call { session.admin.backup.send(.describe, completion: $0) }
+            guard wait, status.recoveringPartitions > 0 else { return status }
             let progress = ([status.recoveryText] + status.problems).map { "\($0.onOneLine)\n" }.joined()
             if progress != lastProgress { session.terminal.writeError(progress) }
-            session.eventLoop.schedule(after: Self.pollInterval) { describe(session, lastProgress: progress) }
+            lastProgress = progress
+            try session.sleep(for: Self.pollInterval)
         }
-        session.admin.backup.send(.describe, completion: described)
     }
 }
 

@@ -30,25 +30,29 @@ struct RemoteDisableCommand: ParsableCommand {
             warning: "The cluster writes no more restore points, and a later backup has to upload all records again",
             action: "End the backup",
             declined: "the backup goes on")
-        try ClusterSession.run(connection) { disable($0, lastProgress: "") }
+        try ClusterSession.run(connection) { session in
+            try disable(session)
+            session.write(output.choose("the backup is disabled\n", result: "disabled"))
+        }
     }
 
-    private func disable(_ session: ClusterSession, lastProgress: String) {
-        let responded = session.orFail { (status: ManageBackupResponse) in
+    private func disable(_ session: ClusterSession) throws {
+        var lastProgress = ""
+        while true {
+            let status = try session.call { session.admin.backup.send(.disable, isForced: force, completion: $0) }
             switch status.kind {
-            case .disabled:
-                session.write(output.choose("the backup is disabled\n", result: "disabled"))
-                session.finish()
+            case .disabled: return
             case .running:
                 let count = counted(status.recoveringPartitions, "partition")
                 let progress = "waiting for the leaders of \(count) to give up their downloads\n"
                 if progress != lastProgress { session.terminal.writeError(progress) }
-                session.eventLoop.schedule(after: Self.pollInterval) { disable(session, lastProgress: progress) }
+                lastProgress = progress
+                try session.sleep(for: Self.pollInterval)
             case .notConfigured, .starting, nil:
-                session.refuse("no backup has begun", "Remove martlet.remote.url from the brokers' settings.")
+                throw CommandFailure(
+                    "no backup has begun", advice: "Remove martlet.remote.url from the brokers' settings.")
             }
         }
-        session.admin.backup.send(.disable, isForced: force, completion: responded)
     }
 }
 
@@ -69,11 +73,8 @@ struct RemoteEnableCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            let enabled = session.orFail { (_: ManageBackupResponse) in
-                session.write(output.choose("the backup is enabled\n", result: "enabled"))
-                session.finish()
-            }
-            session.admin.backup.send(.enable, completion: enabled)
+            _ = try session.call { session.admin.backup.send(.enable, completion: $0) }
+            session.write(output.choose("the backup is enabled\n", result: "enabled"))
         }
     }
 }
@@ -97,11 +98,8 @@ struct RemoteClaimCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            let claimed = session.orFail { (status: ManageBackupResponse) in
-                session.write(output.choose("the backup goes on in the store \(status.store)\n", result: status.store))
-                session.finish()
-            }
-            session.admin.backup.send(.claim, completion: claimed)
+            let status = try session.call { session.admin.backup.send(.claim, completion: $0) }
+            session.write(output.choose("the backup goes on in the store \(status.store)\n", result: status.store))
         }
     }
 }

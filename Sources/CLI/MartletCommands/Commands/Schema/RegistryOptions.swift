@@ -55,15 +55,10 @@ struct RegistryOptions: ParsableArguments {
 
     private func locate(_ connection: ClusterOptions) throws -> RegistryLocation {
         if let url = configuredURL(connection) { return .found(url: url) }
-        var location = RegistryLocation.unknown
-        try ClusterSession.run(connection) { session in
-            let preferred = connection.bootstrap.endpoints
-            session.call({ session.admin.cluster.findRegistry(preferring: preferred, completion: $0) }) {
-                location = $0
-                session.finish()
-            }
+        let preferred = connection.bootstrap.endpoints
+        return try ClusterSession.run(connection) { session in
+            try session.call { session.admin.cluster.findRegistry(preferring: preferred, completion: $0) }
         }
-        return location
     }
 
     private func url(of location: RegistryLocation, _ connection: ClusterOptions) throws -> String {

@@ -54,16 +54,17 @@ struct ClusterFinishCommand: ParsableCommand {
         connection.profile = directory.name
         try connection.chooseCluster(given: nil)
         try ClusterSession.run(connection) { session in
-            let check = RepeatedCheck(session, repeats: true) { cluster, completion in
-                cluster.check(CheckClusterRequest()) { result in
+            let check = RepeatedCheck(session: session, repeats: true, limit: .seconds(Int64(timeout)))
+            let response = try check.run { completion in
+                session.admin.cluster.check(CheckClusterRequest()) { result in
                     completion(result.map { $0.requiring(brokers: directory.hostsByNodeID) })
                 }
             }
-            check.start(within: .seconds(Int64(timeout))) { response in
-                guard !response.obstacles.isEmpty else { return session.finish() }
-                session.refuse(
+            guard response.obstacles.isEmpty else {
+                throw CommandFailure(
                     "the time is up: \(response.reasons.joined(separator: "; "))",
-                    "Run the command again to wait longer. If a broker does not start, 'journalctl -u martlet' there says why."
+                    advice:
+                        "Run the command again to wait longer. If a broker does not start, 'journalctl -u martlet' there says why."
                 )
             }
         }

@@ -36,24 +36,22 @@ struct TopCommand: ParsableCommand {
     }
 
     func run() throws {
-        if once || json || !FullScreen.isAvailable { return try ClusterSession.run(connection) { printOnce($0) } }
+        if once || json || !FullScreen.isAvailable { return try ClusterSession.run(connection, printOnce) }
         try FullScreen.run(connection) { session, screen in
-            session.call({ session.admin.sampleActivity(after: nil, completion: $0) }) {
-                TopRun(view(of: $0, session), every: pause, on: screen, session).start()
-            }
+            let activity = try session.call { session.admin.sampleActivity(after: nil, completion: $0) }
+            try TopRun(view(of: activity, session), every: pause, on: screen, session).run()
         }
     }
 
-    private func printOnce(_ session: ClusterSession, after earlier: ClusterActivity? = nil) {
-        session.call({ session.admin.sampleActivity(after: earlier, completion: $0) }) { activity in
-            if earlier == nil, activity.topics.contains(where: { $0.recordsIn == nil }) {
-                session.eventLoop.schedule(after: pause) { printOnce(session, after: activity) }
-                return
-            }
-            session.write(json ? activity.jsonLine : view(of: activity, session).text)
-            session.finish(
-                lacking: activity.problems.map(\.description) + activity.topics.map(\.summary).unknownFigures)
+    private func printOnce(_ session: ClusterSession) throws {
+        var activity = try session.call { session.admin.sampleActivity(after: nil, completion: $0) }
+        if activity.topics.contains(where: { $0.recordsIn == nil }) {
+            try session.sleep(for: pause)
+            activity = try session.call { session.admin.sampleActivity(after: activity, completion: $0) }
         }
+        session.write(json ? activity.jsonLine : view(of: activity, session).text)
+        try session.failIfIncomplete(
+            because: activity.problems.map(\.description) + activity.topics.map(\.summary).unknownFigures)
     }
 
     private func view(of activity: ClusterActivity, _ session: ClusterSession) -> TopView {

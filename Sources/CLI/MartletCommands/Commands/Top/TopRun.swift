@@ -20,13 +20,22 @@ final class TopRun {
         self.session = session
     }
 
-    func start() {
+    /// Returns when the user quits.
+    func run() throws {
         session.client.onConnectionChange = { [self] change in
             if case .failed(let address, let reason) = change { view.failure = "\(address): \(reason)" }
         }
-        session.eventLoop.repeat(every: .milliseconds(100), pollTerminal)
         session.eventLoop.schedule(after: interval, sample)
         draw()
+        while true {
+            try session.sleep(for: .milliseconds(100))
+            for key in screen.readKeys() {
+                if key == "q" { return }
+                if key == "a" { view.sections = TopView.Section.allCases }
+                if let section = TopView.Section(rawValue: key) { view.sections = [section] }
+            }
+            if let now = Terminal.size, now != size { draw() }
+        }
     }
 
     private func sample() {
@@ -36,17 +45,8 @@ final class TopRun {
         }
     }
 
-    private func pollTerminal() {
-        for key in screen.readKeys() {
-            if key == "q" { return session.finish() }
-            if key == "a" { view.sections = TopView.Section.allCases }
-            if let section = TopView.Section(rawValue: key) { view.sections = [section] }
-        }
-        if let now = Terminal.size, now != size { draw() }
-    }
-
     private func draw() {
-        guard !session.hasFinished else { return }
+        guard !session.isClosed else { return }
         size = Terminal.size ?? size
         screen.show(view.lines(width: size.columns, height: max(size.rows, 1)))
     }

@@ -44,23 +44,13 @@ struct TopicAlterCommand: ParsableCommand {
             settings.map { SettingOverride(name: $0.key, value: $0.value) }
             + unset.map { SettingOverride(name: $0, value: nil) }
         try ClusterSession.run(connection) { session in
-            guard !changes.isEmpty else { return addPartitions(session) }
-            session.alter(.topic(topic), changes, output) { addPartitions(session) }
-        }
-    }
-
-    private func addPartitions(_ session: ClusterSession) {
-        guard let partitions else { return session.finish() }
-        session.admin.topics.createPartitions(of: topic, count: partitions) { result in
-            switch result {
-            case .failure(let error): session.fail(error)
-            case .success:
-                session.write(
-                    output.choose(
-                        "\(topic) has \(partitions) partitions\n", result: "changed",
-                        ["topic": .string(topic), "partitions": .integer(partitions)]))
-                session.finish()
-            }
+            if !changes.isEmpty { try session.alter(.topic(topic), changes, output) }
+            guard let partitions else { return }
+            try session.call { session.admin.topics.createPartitions(of: topic, count: partitions, completion: $0) }
+            session.write(
+                output.choose(
+                    "\(topic) has \(partitions) partitions\n", result: "changed",
+                    ["topic": .string(topic), "partitions": .integer(partitions)]))
         }
     }
 }

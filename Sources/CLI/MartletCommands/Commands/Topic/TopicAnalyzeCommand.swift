@@ -44,33 +44,27 @@ struct TopicAnalyzeCommand: ParsableCommand {
         let sampleSize = all ? nil : sample ?? TopicAnalysis.defaultSampleSize
         try ClusterSession.run(connection) { session in
             let progress = ProgressLine(session: session, verb: "read")
-            let begun = session.orFail { (analysis: TopicAnalysis) in
-                proceed(with: analysis, progress: progress, session: session)
+            var analysis = try session.call {
+                TopicAnalysis.begin(partitions, sampleSize: sampleSize, client: session.client, completion: $0)
             }
-            TopicAnalysis.begin(partitions, sampleSize: sampleSize, client: session.client, completion: begun)
+            do {
+                defer { progress.clear() }
+                while !analysis.isFinished {
+                    progress.count(Int(analysis.records))
+                    analysis = try session.call { analysis.step(client: session.client, completion: $0) }
+                }
+            } catch let interruption as Interruption {
+                show(analysis, session)
+                throw interruption
+            }
+            show(analysis, session)
+            guard analysis.rest.unavailable.isEmpty else { throw ExitCode.failure }
         }
     }
 
-    /// Takes steps until the analysis is finished. An interrupt shows the result of the completed ones.
-    private func proceed(with analysis: TopicAnalysis, progress: ProgressLine, session: ClusterSession) {
-        func finish(_ status: ExitCode) {
-            progress.clear()
-            let text = report(on: analysis, style: session.terminal.outputStyle)
-            session.write(output.choose(text, object: analysis.json(keyFormat: keyFormat)))
-            session.finish(status)
-        }
-        guard !analysis.isFinished else { return finish(analysis.rest.unavailable.isEmpty ? .success : .failure) }
-        session.onInterrupt = { finish(.interrupted) }
-        progress.count(Int(analysis.records))
-        analysis.step(client: session.client) { result in
-            guard !session.hasFinished else { return }
-            switch result {
-            case .success(let next): proceed(with: next, progress: progress, session: session)
-            case .failure(let error):
-                progress.clear()
-                session.fail(error)
-            }
-        }
+    private func show(_ analysis: TopicAnalysis, _ session: ClusterSession) {
+        let text = report(on: analysis, style: session.terminal.outputStyle)
+        session.write(output.choose(text, object: analysis.json(keyFormat: keyFormat)))
     }
 
     private func report(on analysis: TopicAnalysis, style: Style) -> String {

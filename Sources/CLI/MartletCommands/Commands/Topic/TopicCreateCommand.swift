@@ -50,24 +50,23 @@ struct TopicCreateCommand: ParsableCommand {
                 configuration: settings.map { ($0.key, $0.value) })
         }
         try ClusterSession.run(connection) { session in
-            session.admin.topics.create(newTopics) { results in
-                var hasFailed = false
-                for (name, result) in results {
-                    switch result {
-                    case .success(let topic):
-                        session.write(
-                            output.choose(
-                                "created \(name)\(TopicCreateCommand.shape(topic))\n", result: "created", of: topic.json
-                            ))
-                    case .failure(let error) where ifNotExists && error.code == .broker(.topicAlreadyExists):
-                        session.write(output.choose("\(name) exists\n", result: "unchanged", ["topic": .string(name)]))
-                    case .failure(let error):
-                        hasFailed = true
-                        session.report(error, changing: settings.map(\.key), of: .topic(name))
-                    }
+            let results = try session.wait { session.admin.topics.create(newTopics, completion: $0) }
+            var hasFailed = false
+            for (name, result) in results {
+                switch result {
+                case .success(let topic):
+                    session.write(
+                        output.choose(
+                            "created \(name)\(TopicCreateCommand.shape(topic))\n", result: "created", of: topic.json
+                        ))
+                case .failure(let error) where ifNotExists && error.code == .broker(.topicAlreadyExists):
+                    session.write(output.choose("\(name) exists\n", result: "unchanged", ["topic": .string(name)]))
+                case .failure(let error):
+                    hasFailed = true
+                    session.report(error, changing: settings.map(\.key), of: .topic(name))
                 }
-                session.finish(hasFailed ? .failure : .success)
             }
+            if hasFailed { throw ExitCode.failure }
         }
     }
 

@@ -28,22 +28,21 @@ struct TopicDeleteCommand: ParsableCommand {
         try confirmation.confirmDeletion(
             of: "\(listed("topic", topics)) with all records", at: connection.bootstrap.argumentText)
         try ClusterSession.run(connection) { session in
-            session.admin.topics.delete(topics) { results in
-                var hasFailed = false
-                for (name, result) in results {
-                    switch result {
-                    case .success:
-                        session.write(output.choose("deleted \(name)\n", result: "deleted", ["topic": .string(name)]))
-                    case .failure(let error) where ifExists && error.code == .broker(.unknownTopicOrPartition):
-                        session.write(
-                            output.choose("\(name) does not exist\n", result: "unchanged", ["topic": .string(name)]))
-                    case .failure(let error):
-                        hasFailed = true
-                        session.report(error)
-                    }
+            let results = try session.wait { session.admin.topics.delete(topics, completion: $0) }
+            var hasFailed = false
+            for (name, result) in results {
+                switch result {
+                case .success:
+                    session.write(output.choose("deleted \(name)\n", result: "deleted", ["topic": .string(name)]))
+                case .failure(let error) where ifExists && error.code == .broker(.unknownTopicOrPartition):
+                    session.write(
+                        output.choose("\(name) does not exist\n", result: "unchanged", ["topic": .string(name)]))
+                case .failure(let error):
+                    hasFailed = true
+                    session.report(error)
                 }
-                session.finish(hasFailed ? .failure : .success)
             }
+            if hasFailed { throw ExitCode.failure }
         }
     }
 }

@@ -24,13 +24,14 @@ struct TopicDescribeCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.admin.topics.describe(
-                topics.isEmpty ? nil : topics, withAwaitedBrokers: !json,
-                completion: session.orFail { show($0, session) })
+            let results = try session.call {
+                session.admin.topics.describe(topics.isEmpty ? nil : topics, withAwaitedBrokers: !json, completion: $0)
+            }
+            try show(results, session)
         }
     }
 
-    private func show(_ results: [Result<TopicDescription, ClientError>], _ session: ClusterSession) {
+    private func show(_ results: [Result<TopicDescription, ClientError>], _ session: ClusterSession) throws {
         var output = ""
         var hasFailed = false
         var uncounted: [String] = []
@@ -52,8 +53,10 @@ struct TopicDescribeCommand: ParsableCommand {
             }
         }
         session.write(output)
-        guard uncounted.isEmpty else { return session.finish(lacking: [unknownFiguresText(of: uncounted)]) }
-        session.finish(hasFailed ? .failure : .success)
+        guard uncounted.isEmpty else {
+            return try session.failIfIncomplete(because: [unknownFiguresText(of: uncounted)])
+        }
+        if hasFailed { throw ExitCode.failure }
     }
 
     private func description(_ found: TopicDescription, _ style: Style) -> String {

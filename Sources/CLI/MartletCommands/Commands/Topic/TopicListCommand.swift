@@ -30,21 +30,18 @@ struct TopicListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            guard json || long || session.terminal.isOutputInteractive else { return listNames(session) }
-            session.call({ session.admin.topics.list(completion: $0) }) { all in
-                let topics = all.items.filter { self.internal || !$0.isInternal }
-                session.write(json ? topics.jsonLines : table(topics))
-                session.finish(lacking: all.problems.map(\.description) + topics.unknownFigures)
-            }
+            guard json || long || session.terminal.isOutputInteractive else { return try listNames(session) }
+            let all = try session.call { session.admin.topics.list(completion: $0) }
+            let topics = all.items.filter { self.internal || !$0.isInternal }
+            session.write(json ? topics.jsonLines : table(topics))
+            try session.failIfIncomplete(because: all.problems.map(\.description) + topics.unknownFigures)
         }
     }
 
-    private func listNames(_ session: ClusterSession) {
-        session.call({ session.client.describeCluster(completion: $0) }) { cluster in
-            let names = cluster.topics.values.filter { self.internal || !$0.isInternal }.map(\.name)
-            session.write(names.sorted().map { "\($0)\n" }.joined())
-            session.finish()
-        }
+    private func listNames(_ session: ClusterSession) throws {
+        let cluster = try session.call { session.client.describeCluster(completion: $0) }
+        let names = cluster.topics.values.filter { self.internal || !$0.isInternal }.map(\.name)
+        session.write(names.sorted().map { "\($0)\n" }.joined())
     }
 
     private func table(_ topics: [TopicSummary]) -> String {

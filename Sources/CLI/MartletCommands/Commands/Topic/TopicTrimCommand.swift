@@ -56,33 +56,31 @@ struct TopicTrimCommand: ParsableCommand {
                 of: "all records of \(selection.argumentText)\(limit)", at: connection.bootstrap.argumentText)
         }
         try ClusterSession.run(connection) { session in
-            let position = newStart(now: session.eventLoop.wallTime)
-            session.admin.topics.planTrim(of: selection, before: { _ in position }) { result in
-                switch result {
-                case .failure(let error) where error.code == .broker(.offsetOutOfRange):
-                    session.refuse(
-                        error.message, "Nothing is deleted. --partition chooses partitions, --all empties them.")
-                case .failure(let error): session.fail(error)
-                case .success(let moves) where before != nil: trimIfAgesAreKnown(by: moves, session)
-                case .success(let moves): trim(by: moves, session)
-                }
-            }
+            let moves = try planTrim(of: selection, session)
+            if before != nil { try checkAges(in: moves, session) }
+            if !dryRun { try session.call { session.admin.topics.trim(by: moves, completion: $0) } }
+            show(moves, session)
         }
     }
 
-    private func trimIfAgesAreKnown(by moves: [OffsetMove], _ session: ClusterSession) {
-        session.admin.topics.checkAges(in: moves) { result in
-            switch result {
-            case .success: trim(by: moves, session)
-            case .failure(let error):
-                session.refuse(error.message, "Nothing is deleted. --before-offset trims by offset.")
+    private func planTrim(of selection: PartitionSelection, _ session: ClusterSession) throws -> [OffsetMove] {
+        let position = newStart(now: session.eventLoop.wallTime)
+        do {
+            return try session.call {
+                session.admin.topics.planTrim(of: selection, before: { _ in position }, completion: $0)
             }
+        } catch let error as ClientError where error.code == .broker(.offsetOutOfRange) {
+            throw CommandFailure(
+                error.message, advice: "Nothing is deleted. --partition chooses partitions, --all empties them.")
         }
     }
 
-    private func trim(by moves: [OffsetMove], _ session: ClusterSession) {
-        guard !dryRun else { return show(moves, session) }
-        session.admin.topics.trim(by: moves, completion: session.orFail { show(moves, session) })
+    private func checkAges(in moves: [OffsetMove], _ session: ClusterSession) throws {
+        do {
+            try session.call { session.admin.topics.checkAges(in: moves, completion: $0) }
+        } catch let error as ClientError {
+            throw CommandFailure(error.message, advice: "Nothing is deleted. --before-offset trims by offset.")
+        }
     }
 
     private func newStart(now: WallTime) -> StartPosition {
@@ -100,6 +98,5 @@ struct TopicTrimCommand: ParsableCommand {
         let summary =
             "\(dryRun ? "would delete" : "deleted") \(countedByOffsets(moves.sum(count), "record")) of \(topic)\n"
         session.write(output.json ? moves.jsonLines : table.fitted + summary)
-        session.finish()
     }
 }

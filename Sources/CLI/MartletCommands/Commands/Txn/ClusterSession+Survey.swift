@@ -4,9 +4,9 @@ import MartletPlainText
 import MartletRuntime
 
 extension ClusterSession {
-    /// Finds the open transactions of the chosen partitions, and which of them hang. An error ends the command.
-    func survey(_ scope: PartitionOptions, completion: @escaping (TransactionSurvey) -> Void) {
-        admin.transactions.survey(topic: scope.topic, partition: scope.partition, completion: orFail(completion))
+    /// Finds the open transactions of the chosen partitions, and which of them hang.
+    func survey(_ scope: PartitionOptions) throws -> TransactionSurvey {
+        try call { admin.transactions.survey(topic: scope.topic, partition: scope.partition, completion: $0) }
     }
 
     /// Prints rows of a survey, and how to abort those that hang.

@@ -39,17 +39,21 @@ struct TxnAbortCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            let ended = session.orFail { show($0, session) }
+            let transactions = session.admin.transactions
             if let id {
-                session.admin.transactions.abort(id, completion: ended)
+                let outcome = try session.call { transactions.abort(id, completion: $0) }
+                try show(outcome, session)
             } else if let topic = scope.topic, let partition = scope.partition, let startOffset {
-                session.admin.transactions.abortHanging(
-                    topic: topic, partition: partition, startOffset: startOffset, completion: ended)
+                let outcome = try session.call {
+                    transactions.abortHanging(
+                        topic: topic, partition: partition, startOffset: startOffset, completion: $0)
+                }
+                try show(outcome, session)
             }
         }
     }
 
-    private func show(_ outcome: AbortOutcome, _ session: ClusterSession) {
+    private func show(_ outcome: AbortOutcome, _ session: ClusterSession) throws {
         func name(_ open: OpenTransaction) -> String {
             "the transaction at offset \(open.startOffset) of \(open.partition)"
         }
@@ -59,30 +63,28 @@ struct TxnAbortCommand: ParsableCommand {
                 output.choose(
                     "fenced the producer of \(transaction.id.onOneLine), and aborted what it had not committed\n",
                     result: "aborted", ["transactionalId": .string(transaction.id)]))
-            session.finish()
         case .notOngoing(let transaction):
             let state = transaction.state.lowercasedWords.onOneLine
-            session.refuse(
+            throw CommandFailure(
                 "\(transaction.id.onOneLine) has no ongoing transaction: its state is \(state)",
-                "If consumers still wait, try '\(session.hint("martlet txn find-hanging"))'.")
+                advice: "If consumers still wait, try '\(session.hint("martlet txn find-hanging"))'.")
         case .markerWritten(let open):
             session.write(
                 output.choose(
                     "aborted \(name(open))\n", result: "aborted",
                     of: open.partition.json.merging(JSON(members: ["startOffset": .integer(open.startOffset)]))))
-            session.finish()
         case .notOpen:
-            session.refuse(
+            throw CommandFailure(
                 "no open transaction of that partition starts at that offset",
-                "'\(session.hint("martlet txn find-hanging"))' shows those that hang.")
+                advice: "'\(session.hint("martlet txn find-hanging"))' shows those that hang.")
         case .notHanging(let open, let owner):
             let advice = """
                 A marker in one partition would abort only a part of it. To abort all of it:
                   \(session.hint("martlet txn abort \(owner.id.shellWord)"))
                 """
-            session.refuse(
+            throw CommandFailure(
                 "\(name(open)) does not hang: it belongs to \(owner.id.onOneLine)",
-                owner.isOngoing ? advice : "Its coordinator is ending it already.")
+                advice: owner.isOngoing ? advice : "Its coordinator is ending it already.")
         }
     }
 }

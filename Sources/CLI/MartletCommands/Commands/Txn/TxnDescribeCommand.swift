@@ -34,34 +34,32 @@ struct TxnDescribeCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            guard ids.isEmpty else { return describe(ids[...], session, hasFailed: false) }
-            session.survey(scope) { survey in
-                session.show(survey.rows, json: json)
-                for problem in survey.problems { session.report(problem) }
-                guard survey.problems.isEmpty else { return session.finish(.failure) }
-                if survey.rows.isEmpty, !json { session.terminal.writeError("no open transactions\n") }
-                session.finish()
-            }
+            guard ids.isEmpty else { return try describeIDs(session) }
+            let survey = try session.survey(scope)
+            session.show(survey.rows, json: json)
+            for problem in survey.problems { session.report(problem) }
+            guard survey.problems.isEmpty else { throw ExitCode.failure }
+            if survey.rows.isEmpty, !json { session.terminal.writeError("no open transactions\n") }
         }
     }
 
-    private func describe(_ ids: ArraySlice<String>, _ session: ClusterSession, hasFailed: Bool) {
-        guard let id = ids.first else { return session.finish(hasFailed ? .failure : .success) }
-        session.admin.transactions.describe(id) { result in
-            switch result {
-            case .failure(let error) where error.code == .closed || error.isOfConnection:
-                session.fail(error)
-            case .failure(let error):
+    private func describeIDs(_ session: ClusterSession) throws {
+        let transactions = session.admin.transactions
+        var hasFailed = false
+        for id in ids {
+            let transaction: TransactionDescription
+            do {
+                transaction = try session.call { transactions.describe(id, completion: $0) }
+            } catch let error as ClientError where !error.isOfConnection {
                 session.report(error)
-                describe(ids.dropFirst(), session, hasFailed: true)
-            case .success(let transaction):
-                let found = session.orFail { (open: OpenTransactions) in
-                    show(transaction, open, session)
-                    describe(ids.dropFirst(), session, hasFailed: hasFailed || !open.problems.isEmpty)
-                }
-                session.admin.transactions.openTransactions(in: transaction.partitions, completion: found)
+                hasFailed = true
+                continue
             }
+            let open = try session.call { transactions.openTransactions(in: transaction.partitions, completion: $0) }
+            show(transaction, open, session)
+            if !open.problems.isEmpty { hasFailed = true }
         }
+        if hasFailed { throw ExitCode.failure }
     }
 
     private func show(_ transaction: TransactionDescription, _ found: OpenTransactions, _ session: ClusterSession) {

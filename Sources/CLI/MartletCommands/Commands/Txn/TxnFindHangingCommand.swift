@@ -24,13 +24,11 @@ struct TxnFindHangingCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.survey(scope) { survey in
-                session.show(survey.hanging, json: json)
-                for problem in survey.problems { session.report(problem) }
-                guard survey.hanging.isEmpty, survey.problems.isEmpty else { return session.finish(.failure) }
-                if !json { session.terminal.writeError("no hanging transactions\n") }
-                session.finish()
-            }
+            let survey = try session.survey(scope)
+            session.show(survey.hanging, json: json)
+            for problem in survey.problems { session.report(problem) }
+            guard survey.hanging.isEmpty, survey.problems.isEmpty else { throw ExitCode.failure }
+            if !json { session.terminal.writeError("no hanging transactions\n") }
         }
     }
 }

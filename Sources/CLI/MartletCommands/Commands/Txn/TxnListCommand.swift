@@ -22,8 +22,8 @@ struct TxnListCommand: ParsableCommand {
 
     func run() throws {
         try ClusterSession.run(connection) { session in
-            session.admin.transactions.describeAll(
-                all ? .all : .open, completion: session.orFail { show($0, session) })
+            let found = try session.call { session.admin.transactions.describeAll(all ? .all : .open, completion: $0) }
+            show(found, session)
         }
     }
 
@@ -46,6 +46,5 @@ struct TxnListCommand: ParsableCommand {
             }
             session.write(table.fitted)
         }
-        session.finish()
     }
 }

@@ -52,7 +52,7 @@ struct RemoteRestoreTopicCommand: ParsableCommand {
 
     func run() throws {
         let terminal = Terminal.current()
-        let now: WallTime = try runEventLoop { eventLoop, finish in finish(.success(eventLoop.wallTime)) }
+        let now = WallTime.current()
         var request = try planRequest(now: now)
         let planned = try send(request)
         var report = TopicRestoreReport(request: request, response: planned, now: now)
@@ -67,17 +67,15 @@ struct RemoteRestoreTopicCommand: ParsableCommand {
             request.point = planned.point
             report.response.topicId = try send(request).topicId
         }
-        try ClusterSession.run(connection) { [report] session in
+        try ClusterSession.run(connection) { session in
             let watcher = TopicRestoreWatcher(of: newName, id: report.response.topicId, session: session)
-            watcher.run {
-                if planned.topicId.isZero || watcher.hasWaited {
-                    session.write(output.choose("restored \(newName)\n", result: "restored", of: report.json))
-                } else {
-                    let text =
-                        "nothing was restored now: that restore has finished. For another copy, add --as NEWNAME\n"
-                    session.write(output.choose(text, result: "unchanged", of: report.json))
-                }
-                session.finish()
+            try watcher.run()
+            if planned.topicId.isZero || watcher.hasWaited {
+                session.write(output.choose("restored \(newName)\n", result: "restored", of: report.json))
+            } else {
+                let text =
+                    "nothing was restored now: that restore has finished. For another copy, add --as NEWNAME\n"
+                session.write(output.choose(text, result: "unchanged", of: report.json))
             }
         }
     }
@@ -95,14 +93,8 @@ struct RemoteRestoreTopicCommand: ParsableCommand {
     }
 
     private func send(_ request: RestoreTopicRequest) throws -> RestoreTopicResponse {
-        var response = RestoreTopicResponse()
         try ClusterSession.run(connection) { session in
-            let responded = session.orFail { (received: RestoreTopicResponse) in
-                response = received
-                session.finish()
-            }
-            session.admin.backup.restoreTopic(request, completion: responded)
+            try session.call { session.admin.backup.restoreTopic(request, completion: $0) }
         }
-        return response
     }
 }

@@ -27,32 +27,28 @@ final class TopicRestoreWatcher {
         notice = WaitNotice(session.terminal)
     }
 
-    func run(completion: @escaping () -> Void) {
-        session.onInterrupt = { [self] in
+    func run() throws {
+        defer { line.clear() }
+        do {
+            try poll()
+        } catch let interruption as Interruption {
             line.clear()
             session.terminal.writeError(
                 "The brokers go on. Run the command again to wait, or delete the topic to cancel.\n")
-            session.finish(.interrupted)
+            throw interruption
         }
-        poll(completion: completion)
     }
 
-    private func poll(completion: @escaping () -> Void) {
-        session.admin.backup.describeRestore(of: topic, id: topicID) { [self] result in
-            guard !session.hasFinished else { return }
-            switch result {
-            case .success(let progress) where progress.isServing && progress.laggingReplicas == 0:
-                line.clear()
-                return completion()
-            case .success(let progress):
-                hasWaited = true
-                notice.show(progress.problems.map(\.onOneLine), clearing: line)
-                line.show(Self.text(of: progress))
-            case .failure(let error):
-                line.clear()
-                return session.fail(error)
+    private func poll() throws {
+        while true {
+            let progress = try session.call {
+                session.admin.backup.describeRestore(of: topic, id: topicID, completion: $0)
             }
-            session.eventLoop.schedule(after: Self.pollInterval) { [self] in poll(completion: completion) }
+            if progress.isServing, progress.laggingReplicas == 0 { return }
+            hasWaited = true
+            notice.show(progress.problems.map(\.onOneLine), clearing: line)
+            line.show(Self.text(of: progress))
+            try session.sleep(for: Self.pollInterval)
         }
     }
 
