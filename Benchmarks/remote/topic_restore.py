@@ -74,7 +74,7 @@ class DeletedTopic:
             call(self.broker, "mirror", "promote", "back")
             seconds = time.monotonic() - began
         call(self.broker, "mirror", "delete", "back")
-        self.backup.command("remove", "--store", store, "--force", "--yes")
+        self.backup.command("delete", "--store", store, "--force", "--yes")
         return seconds
 
 

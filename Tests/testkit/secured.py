@@ -89,4 +89,4 @@ class Secured(brokers.Martlet):
 
     def add_users(self, *users, client=None):
         for user in users:
-            self.call("user", "add", user, stdin=password_of(user) + "\n", client=client or self.client("PLAINTEXT"))
+            self.call("user", "create", user, stdin=password_of(user) + "\n", client=client or self.client("PLAINTEXT"))

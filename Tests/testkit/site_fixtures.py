@@ -113,7 +113,7 @@ def write_queue(site: Site) -> None:
 
 
 def write_accounts(site: Site) -> None:
-    martlet("user", "add", "alice", broker=site.servers, input="a long password\n", status=0)
+    martlet("user", "create", "alice", broker=site.servers, input="a long password\n", status=0)
     call(site.servers, "acl", "grant", "alice", "reader", "payments")
 
 

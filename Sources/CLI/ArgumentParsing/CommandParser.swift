@@ -31,7 +31,7 @@ public struct CommandParser {
             if word == "--version" || word == "-V", !command.configuration.version.isEmpty {
                 return .version(command.configuration.version)
             }
-            guard let next = command.configuration.subcommands.first(where: { $0.configuration.responds(to: word) })
+            guard let next = command.configuration.subcommands.first(where: { $0.configuration.commandName == word })
             else { throw Self.unknown(word, in: declaration) }
             parents.append(command.configuration.commandName)
             command = next

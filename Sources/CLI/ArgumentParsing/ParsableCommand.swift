@@ -33,8 +33,6 @@ extension ParsableCommand {
 public struct CommandConfiguration: Sendable {
     /// The word typed on the command line.
     public var commandName: String
-    /// Further words that select the command. Help does not show them.
-    public var aliases: [String]
     /// One line, without a full stop, for lists of commands and the top of the help.
     public var abstract: String
     /// Further paragraphs, shown only in this command's own help.
@@ -51,13 +49,11 @@ public struct CommandConfiguration: Sendable {
     public var version: String
 
     public init(
-        commandName: String, aliases: [String] = [], abstract: String, discussion: String = "",
-        examples: [Example] = [],
+        commandName: String, abstract: String, discussion: String = "", examples: [Example] = [],
         subcommands: [any ParsableCommand.Type] = [], defaultSubcommand: (any ParsableCommand.Type)? = nil,
         variants: [String: any ParsableCommand.Type] = [:], seeAlso: [String] = [], version: String = ""
     ) {
         self.commandName = commandName
-        self.aliases = aliases
         self.abstract = abstract
         self.discussion = discussion
         self.examples = examples
@@ -67,9 +63,6 @@ public struct CommandConfiguration: Sendable {
         self.seeAlso = seeAlso
         self.version = version
     }
-
-    /// Whether a word selects this command.
-    func responds(to word: String) -> Bool { commandName == word || aliases.contains(word) }
 }
 
 /// An example for the help text: a command line, and what it does.

@@ -91,7 +91,7 @@ def test_a_command_raises_and_lowers_the_levels(make_broker):
         return cli.run(broker, "cluster", "set-features", *words, status=status)
 
     def levels():
-        shown = json.loads(cli.call(broker, "cluster", "show", "--json"))["features"]
+        shown = json.loads(cli.call(broker, "cluster", "describe", "--json"))["features"]
         return [each["level"] for each in shown if each["name"] in ("metadata.version", "share.version")]
 
     assert "can get level 33" in set_features("metadata.version=33", "--dry-run").stdout

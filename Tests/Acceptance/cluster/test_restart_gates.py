@@ -267,6 +267,6 @@ def test_the_quota_of_etcd_is_named_before_anything_is_refused(etcd_version, tmp
 def test_plain_doctor_checks_the_cluster_of_the_current_profile(make_broker, tmp_path):
     broker = make_broker().start()
     environment = os.environ | {"XDG_CONFIG_HOME": str(tmp_path)}
-    martlet("profile", "add", "here", broker=broker, env=environment, status=0)
+    martlet("profile", "create", "here", broker=broker, env=environment, status=0)
     martlet("profile", "use", "here", env=environment, status=0)
     assert broker.address in martlet("doctor", env=environment).stdout

@@ -330,7 +330,7 @@ def access(request, tmp_path):
         }
         broker.write_configuration()
     with broker:
-        martlet("user", "add", "admin", "--bootstrap", plain, input=password_of("admin") + "\n", status=0)
+        martlet("user", "create", "admin", "--bootstrap", plain, input=password_of("admin") + "\n", status=0)
         access = Access(secured, tmp_path)
         wait_until(lambda: access.logs_in("admin"))
         yield access

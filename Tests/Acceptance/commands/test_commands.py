@@ -124,7 +124,7 @@ def test_a_wrong_advertised_address_is_named(make_broker, unused, command):
 
 def test_a_rule_for_a_user_who_does_not_exist_gets_a_note(make_broker):
     broker = make_broker(settings=secured.AUTHORIZER | {"super.users": "User:ANONYMOUS"}).start()
-    assert martlet("user", "add", "alice", broker=broker, input="secret\n").returncode == 0
+    assert martlet("user", "create", "alice", broker=broker, input="secret\n").returncode == 0
     for command in "acl grant {} writer t", "acl deny {} reader t", "quota set --user {} producer_byte_rate=1000":
         known, misspelt = (martlet(*command.format(name).split(), broker=broker) for name in ("alice", "alcie"))
         assert (known.returncode, known.stderr, misspelt.returncode) == (0, "", 0)

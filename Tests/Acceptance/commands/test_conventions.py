@@ -13,15 +13,15 @@ from testkit.waiting import wait_until
 
 pytestmark = pytest.mark.martlet
 
-ALIASES = {
-    "user add": "user create",
-    "profile add": "profile create",
-    "cluster show": "cluster describe",
-    "schema show": "schema describe",
-    "schema create": "schema register",
-    "mirror describe": "mirror status",
-    "remote remove": "remote delete",
-}
+FORMER_NAMES = [
+    "user add",
+    "profile add",
+    "cluster show",
+    "schema show",
+    "schema create",
+    "mirror describe",
+    "remote remove",
+]
 SYNONYMS_OF_VERBS = {"add", "new", "make", "ls", "show", "info", "inspect", "remove", "rm", "drop", "destroy"}
 CHANGES_OF_MEMBERSHIP = {"machine add", "machine remove", "cluster remove"}
 PREVIEWS_BY_DEFAULT = {"replay", "group redrive", "group reset-offsets", "acl suggest"}
@@ -45,12 +45,12 @@ def test_verbs(helps):
     assert {command for command in helps if command.split()[-1] in SYNONYMS_OF_VERBS} <= CHANGES_OF_MEMBERSHIP
     for noun in (command.removesuffix(" create") for command in helps if command.endswith(" create")):
         assert {f"{noun} list", f"{noun} delete"} <= helps.keys()
-    for alias, command in ALIASES.items():
-        assert martlet(*alias.split(), "--help", status=0).stdout == helps[command]
+    for name in FORMER_NAMES:
+        assert "unknown command" in martlet(*name.split(), "--help", status=2).stderr
 
 
-def test_documents_and_messages_use_no_alias():
-    pattern = re.compile(rf"martlet ({'|'.join(ALIASES)})\b")
+def test_documents_and_messages_use_no_former_name():
+    pattern = re.compile(rf"martlet ({'|'.join(FORMER_NAMES)})\b")
     files = [*ROOT.glob("README*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("Sources/**/*.swift")]
     assert [file.name for file in files if pattern.search(file.read_text())] == []
 

@@ -944,7 +944,7 @@ def test_rules_are_added_and_removed(console, name, both_ways):
 @on_three
 def test_a_refusal_is_explained_and_lifted(console, browser, site, name):
     site.create(name, [{"value": "confidential"}])
-    site.call("user", "add", name, stdin=password_of(name))
+    site.call("user", "create", name, stdin=password_of(name))
     site.call("acl", "grant", name, "describe", name)
     with Console(browser, site) as guest:
         guest.open("clients")

@@ -99,7 +99,7 @@ def test_a_proto_file_and_its_descriptor_have_one_id(registry, protos):
     printed_by(registry, "schema", "register", "text", protos / "order.proto", "--reference", "money.proto=money.proto")
     serialize, _, order = serde("protobuf", registry, {})
     assert serialize(order, SerializationContext("orders", MessageField.VALUE))[:5] == b"\0\0\0\0\2"
-    assert "map<string, string> labels = 1;" in printed_by(registry, "schema", "show", "orders-value")
+    assert "map<string, string> labels = 1;" in printed_by(registry, "schema", "describe", "orders-value")
 
 
 def test_python_schema_registry_client(registry):
@@ -164,9 +164,11 @@ def test_schema_commands(registry):
     ]
     assert changes == ['+    {"name": "ms", "type": "int", "default": 0}']
     assert printed_by(registry, "schema", "list").splitlines()[1].split() == ["views", "2", "2", "AVRO"]
-    assert json.loads(printed_by(registry, "schema", "show", "views@1")) == json.loads(avro(page="string")["schema"])
+    assert json.loads(printed_by(registry, "schema", "describe", "views@1")) == json.loads(
+        avro(page="string")["schema"]
+    )
     assert printed_by(registry, "schema", "compatibility", "views", "--set", "FULL") == "FULL\n"
     printed_by(registry, "schema", "delete", "views@2", "--permanent")
-    assert "not found" in printed_by(registry, "schema", "show", "--id", "2", status=1)
+    assert "not found" in printed_by(registry, "schema", "describe", "--id", "2", status=1)
     registry.broker.kill()
     assert "does not respond" in with_schema("check", page="string", status=1)

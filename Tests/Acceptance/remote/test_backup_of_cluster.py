@@ -102,7 +102,7 @@ def check_restore(backup, store, point, folder, as_cluster):
         new_store = backup.restore(restored, *arguments)
     with restored:
         booked = check_books(restored)
-    backup.command("remove", "--store", new_store, "--force", "--yes")
+    backup.command("delete", "--store", new_store, "--force", "--yes")
     shutil.rmtree(folder)
     return booked
 

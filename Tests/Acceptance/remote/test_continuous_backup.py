@@ -55,7 +55,7 @@ def test_a_restore_brings_back_all_kinds_of_state(make_broker, backup, restore):
     produce(original, "orders", numbers(0, 10))
     backups.commit(original, "billing", "orders", 7)
     schema = registries.Registry(original).call("POST", "/subjects/orders-value/versions", registries.avro(id="long"))
-    martlet("user", "add", "ann", broker=original, input="a password\n", status=0)
+    martlet("user", "create", "ann", broker=original, input="a password\n", status=0)
     queue = queues.Queue(original)
     queue.add(range(5))
     worker = queues.consumer(original.address)
@@ -224,12 +224,12 @@ def test_a_restored_cluster_becomes_independent(make_broker, busy_backup, restor
     original.stop()
     restored = make_broker("restored", settings=busy_backup.settings)
     new_store = busy_backup.restore(restored)
-    remove = ("remove", "--store", old_store, "--yes", "--force")
-    assert "still needs its objects" in busy_backup.command(*remove, status=1).stderr
+    delete = ("delete", "--store", old_store, "--yes", "--force")
+    assert "still needs its objects" in busy_backup.command(*delete, status=1).stderr
     assert [store["pinnedBy"] for store in busy_backup.stores()] == [[new_store], []]
 
     restored.start()
-    wait_until(lambda: busy_backup.command(*remove, status=None).returncode == 0, interval=0.3)
+    wait_until(lambda: busy_backup.command(*delete, status=None).returncode == 0, interval=0.3)
 
     restored.stop()
     assert [store["store"] for store in busy_backup.stores()] == [new_store]
@@ -343,7 +343,7 @@ def test_a_missing_object_does_not_block_the_other_topics(make_broker, backup):
     assert "orders-0, offsets 0 to 0" in plan
     assert values(restored.start(), "payments") == ["a record of payments"]
     assert "unknown" in backup.command("points").stdout
-    backup.command("remove", "--store", "00000000000000ab", "--yes")
+    backup.command("delete", "--store", "00000000000000ab", "--yes")
 
 
 def test_a_missing_object_is_uploaded_again(make_broker, backup, restore):

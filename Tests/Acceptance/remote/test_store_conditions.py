@@ -106,7 +106,7 @@ def test_versioning_is_named(make_broker, server_named):
     store = checkpoint(broker)["store"]
     wait_until(lambda: "noncurrent versions" in " ".join(backups.status(broker)["problems"]))
     broker.stop()
-    assert "noncurrent versions" in backup.command("remove", "--store", store, "--force", "--yes").stderr
+    assert "noncurrent versions" in backup.command("delete", "--store", store, "--force", "--yes").stderr
 
 
 @pytest.mark.nightly

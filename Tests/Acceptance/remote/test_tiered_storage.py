@@ -552,7 +552,7 @@ def test_a_restored_cluster_needs_no_download_and_becomes_independent(make_broke
     produce(restored, "events", numbers(50, 60))
     assert values(restored, "events") == numbers(0, 60)
     wait_until(lambda: not list((backup.folder / store).glob("pins/*")))
-    backup.command("remove", "--store", store, "--force", "--yes")
+    backup.command("delete", "--store", store, "--force", "--yes")
     restored.restart_after_kill()
     assert values(restored, "events") == numbers(0, 60)
 

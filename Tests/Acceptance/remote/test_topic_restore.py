@@ -358,7 +358,7 @@ def test_a_restore_outlives_its_point_and_is_in_the_points_meanwhile(make_broker
         assert [values(each, "orders", partition) for partition in range(2)] == [numbers(0, 10), ["<intact>"]]
         assert committed(each, "billing", "orders") == [4]
     successor.kill()
-    backup.command("remove", "--store", successor_store, "--force", "--yes")
+    backup.command("delete", "--store", successor_store, "--force", "--yes")
     wait_until(lambda: not list(backup.folder.glob("*/topic-pins/*")))
     backup.verify("--read", "--store", store)
     assert values(broker, "tiered") == ["<tiered>"]

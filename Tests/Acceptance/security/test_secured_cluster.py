@@ -139,7 +139,7 @@ def test_security_is_turned_on_while_clients_run(cluster):
         roll(old, ["PLAINTEXT", "SASL_SSL"], BROKERS_LOG_IN)
     with Application(cluster, "SASL_SSL", "after") as new:
         new.gets_on()
-        first.call("acl", "suggest", "--apply")
+        first.call("acl", "suggest", "--execute")
         first.call("config", "set", "--broker", "default", "martlet.authorizer.mode=enforce")
         for client in (anybody, first.client(user="stranger")):
             wait_until(lambda: "AUTHORIZATION_FAILED" in first.run("topic", "describe", "after", client=client).stderr)

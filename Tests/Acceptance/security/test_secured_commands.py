@@ -145,7 +145,7 @@ def test_mixed_up_protocols_and_wrong_settings_are_told(broker):
 
 
 def test_users(broker):
-    assert "the password is empty" in broker.run("user", "add", "alice").stderr
+    assert "the password is empty" in broker.run("user", "create", "alice").stderr
     broker.add_users("alice", client=broker.client())
     broker.call("topic", "list", client=broker.client(user="alice"))
     assert '{"user":"alice","mechanisms":["SCRAM-SHA-256","SCRAM-SHA-512"]}' in broker.call("user", "list", "--json")
@@ -185,8 +185,8 @@ def test_profiles(broker, tmp_path):
         return "orders" in output(run("topic", "list", *arguments, **environment))
 
     anonymous = broker.address_of("PLAINTEXT")
-    output(run("profile", "add", "production", "--command-config", broker.file(broker.client())))
-    output(run("profile", "add", "open", "-b", anonymous))
+    output(run("profile", "create", "production", "--command-config", broker.file(broker.client())))
+    output(run("profile", "create", "open", "-b", anonymous))
     output(run("profile", "use", "open"))
     assert not is_admin() and is_admin("--profile", "production")
     output(run("profile", "use", "production"))

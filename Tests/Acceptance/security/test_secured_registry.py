@@ -172,7 +172,7 @@ def test_observed_requests_become_rules(broker):
     newcomer = Caller(broker, "newcomer")
     broker.call("config", "set", "--broker", "default", "martlet.authorizer.mode=observe")
     newcomer.register("news", ORDER)
-    broker.call("acl", "suggest", "--apply")
+    broker.call("acl", "suggest", "--execute")
     broker.call("config", "set", "--broker", "default", "martlet.authorizer.mode=enforce")
     assert newcomer.get("/subjects") == ["news"]
 

@@ -22,7 +22,7 @@ struct UserCommand: ParsableCommand {
 struct UserCreateCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "create", aliases: ["add"], abstract: "Create a user, or give one a new password",
+            commandName: "create", abstract: "Create a user, or give one a new password",
             discussion: """
                 The password is asked for on a terminal; otherwise it is the first line of standard input. \
                 Connections with another password are closed. 'martlet user rotate' keeps them.

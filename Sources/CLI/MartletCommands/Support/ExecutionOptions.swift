@@ -4,7 +4,7 @@ import MartletArgumentParsing
 struct ExecutionOptions: ParsableArguments {
     @Flag(help: "Show what would be done, and change nothing. This is the default.")
     var dryRun = false
-    @Flag(name: .customLong("execute", aliases: ["apply"]), help: "Make the changes.")
+    @Flag(help: "Make the changes.")
     var execute = false
 
     func validate() throws {

@@ -7,7 +7,7 @@ import MartletPlainText
 struct ClusterDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "describe", aliases: ["show"],
+            commandName: "describe",
             abstract: "Show brokers, features, log directories and their sizes",
             discussion: """
                 This is what 'martlet cluster' does without a further command. If a broker does not use a log directory \

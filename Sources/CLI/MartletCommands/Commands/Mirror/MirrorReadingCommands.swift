@@ -42,7 +42,7 @@ struct MirrorListCommand: ParsableCommand {
 struct MirrorStatusCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "status", aliases: ["describe"],
+            commandName: "status",
             abstract: "Show how far each partition is mirrored, and what is in the way",
             discussion: """
                 'verified' is the offset up to which each batch had the right checksum when it arrived and when it was read back \

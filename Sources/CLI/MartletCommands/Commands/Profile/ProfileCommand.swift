@@ -53,7 +53,7 @@ struct ProfileListCommand: ParsableCommand {
 struct ProfileCreateCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "create", aliases: ["add"], abstract: "Create a profile",
+            commandName: "create", abstract: "Create a profile",
             examples: [
                 Example(
                     "a secured cluster",

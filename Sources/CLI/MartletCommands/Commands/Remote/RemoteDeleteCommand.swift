@@ -7,7 +7,7 @@ import MartletTextFormats
 struct RemoteDeleteCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "delete", aliases: ["remove"], abstract: "Delete a store that no cluster uses any more",
+            commandName: "delete", abstract: "Delete a store that no cluster uses any more",
             discussion: """
                 Deletes all restore points and records of one store, for example after the test of a restore. It refuses \
                 while a cluster that was restored from the store still needs its objects. If the command is interrupted, \

@@ -11,7 +11,7 @@ import MartletTextFormats
 struct SchemaRegisterCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "register", aliases: ["create"], abstract: "Add a schema to a subject, as its next version",
+            commandName: "register", abstract: "Add a schema to a subject, as its next version",
             discussion: "A schema that the subject has already keeps its version and its id.",
             examples: [
                 Example("the values of the topic views", "martlet schema register views-value view.avsc"),

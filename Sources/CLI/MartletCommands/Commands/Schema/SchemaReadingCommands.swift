@@ -45,7 +45,7 @@ struct SchemaListCommand: ParsableCommand {
 struct SchemaDescribeCommand: ParsableCommand {
     static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "describe", aliases: ["show"], abstract: "Print a schema",
+            commandName: "describe", abstract: "Print a schema",
             examples: [
                 Example("the latest version", "martlet schema describe views-value"),
                 Example("the first version, into a file", "martlet schema describe views-value@1 > view.avsc"),
