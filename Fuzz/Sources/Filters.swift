@@ -4,7 +4,7 @@ import MartletRecords
 
 @testable import MartletFilterLanguage
 
-/// A filter expression up to the first line end, and then a record's key and value.
+/// A filter expression or its short form up to the first line end, and then a record's key and value.
 enum Filters {
     /// The body of a record without key and value, and with the header `a` of the value `1`.
     private static let body: [UInt8] = [0, 0, 0, 1, 1, 2, 2, UInt8(ascii: "a"), 2, UInt8(ascii: "1")]
@@ -13,6 +13,9 @@ enum Filters {
         let line = input.rest.prefix { $0 != UInt8(ascii: "\n") }
         let content = UnsafeRawBufferPointer(rebasing: input.rest.dropFirst(line.count + 1))
         let text = String(decoding: line, as: UTF8.self)
+        if let condition = FieldCondition(text), let expression = FilterExpression(allOf: [condition]) {
+            evaluate(expression, on: content)
+        }
         let expression: FilterExpression
         do throws(FilterError) {
             expression = try FilterExpression(text, now: WallTime(timestamp: 1_800_000_000_000))
@@ -21,6 +24,13 @@ enum Filters {
             _ = error.excerpt(of: text)
             return
         }
+        evaluate(expression, on: content)
+        if case .matches(_, let pattern) = expression.root, !pattern.mayOccur(in: content) {
+            require(!pattern.occurs(in: content), "the literals of a pattern rule out a match")
+        }
+    }
+
+    private static func evaluate(_ expression: FilterExpression, on content: UnsafeRawBufferPointer) {
         let evaluator = FilterEvaluator(expression, limitsWork: true)
         body.withUnsafeBytes { body in
             let headers = requireSuccess("reading the headers") { try RecordView(body: body).headers }
@@ -31,8 +41,5 @@ enum Filters {
             }
         }
         _ = evaluator.missingFields
-        if case .matches(_, let pattern) = expression.root, !pattern.mayOccur(in: content) {
-            require(!pattern.occurs(in: content), "the literals of a pattern rule out a match")
-        }
     }
 }

@@ -19,7 +19,7 @@ package struct FilterExpression {
     let testsPresence: Bool
     let root: Expression
     /// The fields that the expression names, in the order of their first mention.
-    let fields: [FieldPath]
+    let fields: [NamedField]
     /// Owns the bytes of the string literals, to which `root` points.
     let literals: ByteArena
 
@@ -34,11 +34,26 @@ package struct FilterExpression {
         var parser = Parser(tokens: try Lexer.tokens(of: text), now: now)
         root = try parser.parseWhole()
         self.text = text
-        fields = parser.fields
+        fields = parser.fields.map(NamedField.path)
         literals = parser.literals
         testsPresence = parser.testsPresence
         usesTimestamp = parser.usedVariables.contains(.timestamp) || parser.usedVariables.contains(.timestampMs)
         usesKey = parser.usedVariables.contains(.key) || parser.usedVariables.contains(.keyAsText)
         usesValue = parser.usedVariables.contains(.value) || parser.usedVariables.contains(.valueAsText)
+    }
+
+    /// Makes the filter for which some conditions are the short form. A record has to meet all of them.
+    ///
+    /// Returns nil if there are none.
+    package init?(allOf conditions: [FieldCondition]) {
+        guard !conditions.isEmpty else { return nil }
+        root = .and(conditions.map(Expression.fieldEquals))
+        text = conditions.map(\.description).joined(separator: " && ")
+        fields = conditions.map(NamedField.ofCondition)
+        literals = ByteArena()
+        testsPresence = false
+        usesTimestamp = false
+        usesKey = false
+        usesValue = true
     }
 }

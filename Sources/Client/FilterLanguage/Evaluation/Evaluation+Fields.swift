@@ -4,7 +4,7 @@ import MartletTextFormats
 /// Finds the parts of a record, their fields and their elements.
 extension Evaluation {
     /// The work of stepping to the next element or header, apart from the bytes that it reads.
-    private static let workPerElement = 16
+    static let workPerElement = 16
     /// Kafka's NO_TIMESTAMP. As a number it would be older than any time.
     private static let noTimestamp: Int64 = -1
 
@@ -122,9 +122,13 @@ extension Evaluation {
     }
 
     /// Whether the record has a field.
-    mutating func has(_ path: FieldPath) -> Bool {
-        let root = value(of: path.root)
-        return has(path.steps[...], in: root)
+    mutating func has(_ field: NamedField) -> Bool {
+        switch field {
+        case .path(let path):
+            let root = value(of: path.root)
+            return has(path.steps[...], in: root)
+        case .ofCondition(let condition): return hasField(of: condition)
+        }
     }
 
     private mutating func has(_ steps: ArraySlice<FieldPath.Step>, in container: Value) -> Bool {
@@ -152,7 +156,7 @@ extension Evaluation {
     // MARK: JSON
 
     @inline(__always)
-    private mutating func scanner(of value: Value) -> JSONScanner? {
+    mutating func scanner(of value: Value) -> JSONScanner? {
         switch value {
         case .payload(let text), .container(let text):
             let scanner = JSONScanner(text)
@@ -164,7 +168,7 @@ extension Evaluation {
     }
 
     /// - Parameter text: one JSON value, without white space around it.
-    private mutating func value(ofJSON text: UnsafeRawBufferPointer) -> Value {
+    mutating func value(ofJSON text: UnsafeRawBufferPointer) -> Value {
         switch text.first {
         case UInt8(ascii: "{"), UInt8(ascii: "["): return .container(text)
         case UInt8(ascii: "\""): return string(ofJSON: text)
@@ -177,7 +181,7 @@ extension Evaluation {
         }
     }
 
-    private mutating func string(ofJSON quoted: UnsafeRawBufferPointer) -> Value {
+    mutating func string(ofJSON quoted: UnsafeRawBufferPointer) -> Value {
         charge(work: quoted.count / 8)
         guard quoted.hasBackslash else { return .string(quoted.withoutQuotes) }
         charge(work: 4 * (Self.workPerElement + quoted.count))

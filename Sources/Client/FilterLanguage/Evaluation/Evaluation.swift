@@ -92,6 +92,7 @@ struct Evaluation {
             return search(subject) { evaluation, text in evaluation.match(text, against: pattern) }
         case .quantify(let quantifier, let collection, let condition):
             return quantify(quantifier, over: collection, condition: condition)
+        case .fieldEquals(let condition): return value(of: condition)
         }
     }
 
@@ -181,7 +182,7 @@ struct Evaluation {
 
     // MARK: Comparisons
 
-    private mutating func compare(_ left: Value, by comparison: Comparison, with right: Value) -> Value {
+    mutating func compare(_ left: Value, by comparison: Comparison, with right: Value) -> Value {
         // A long text is read to its end only beside another long one.
         let numberBytes = Value.maximumNumberBytes
         charge(work: min(left.asText?.count ?? numberBytes, right.asText?.count ?? numberBytes) / 8)

@@ -19,7 +19,7 @@ package final class FilterEvaluator {
     private let expression: FilterExpression
     private let limitsWork: Bool
     private let arena = ByteArena()
-    private var unseenFields: [FieldPath]
+    private var unseenFields: [NamedField]
 
     /// - Parameter limitsWork: whether the work for a record is bounded, to about a second in the worst case.
     package init(_ expression: FilterExpression, limitsWork: Bool) {

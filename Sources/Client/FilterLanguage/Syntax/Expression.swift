@@ -22,6 +22,8 @@ indirect enum Expression {
     case test(Expression, StringTest, Expression)
     case matches(Expression, Pattern)
     case quantify(Quantifier, collection: Expression, condition: Expression)
+    /// `items.sku=A7`. CEL has no syntax for it, since the record decides which steps of the path are arrays.
+    case fieldEquals(FieldCondition)
 }
 
 /// The parts of a record. Their names are those of Kafbat's filters, which begin with `record.` there.
@@ -29,7 +31,20 @@ enum RecordVariable: String, CaseIterable {
     case key, keyAsText, value, valueAsText, headers, partition, offset, timestamp, timestampMs
 }
 
-/// A field that an expression names, such as `value.items[*].sku`.
+/// A field that an expression names.
+enum NamedField: CustomStringConvertible {
+    case path(FieldPath)
+    case ofCondition(FieldCondition)
+
+    var description: String {
+        switch self {
+        case .path(let path): path.description
+        case .ofCondition(let condition): condition.path.description
+        }
+    }
+}
+
+/// The way to a field in CEL, such as `value.items[*].sku`.
 struct FieldPath: Equatable, CustomStringConvertible {
     enum Step: Equatable {
         case name([UInt8])

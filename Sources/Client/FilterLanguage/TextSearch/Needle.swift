@@ -67,10 +67,10 @@ package struct Needle: Sendable {
 }
 
 extension UnsafeRawBufferPointer {
-    package var hasBackslash: Bool { baseAddress.flatMap { memchr($0, Int32(UInt8(ascii: "\\")), count) } != nil }
+    var hasBackslash: Bool { baseAddress.flatMap { memchr($0, Int32(UInt8(ascii: "\\")), count) } != nil }
 
     /// False if no digit is followed by `e` or `E`.
-    package var mayHaveExponent: Bool {
+    var mayHaveExponent: Bool {
         mayHavePair(apart: 1) {
             (($0 & eight(0xF0)) ^ eight(UInt8(ascii: "0"))) | (($1 | eight(0x20)) ^ eight(UInt8(ascii: "e")))
         }

@@ -1,5 +1,5 @@
 /// Why an expression has no result for a record. Its description quotes nothing of the record.
-package enum EvaluationError: Equatable, CustomStringConvertible {
+package enum EvaluationError: Error, Equatable, CustomStringConvertible {
     /// The type of an operand.
     package enum Kind: String {
         case boolean = "a Boolean"

@@ -22,7 +22,7 @@ package final class SchemaDecoder {
 
     private static let maximumCachedBytes = 16 << 20
 
-    let maximumBytes: Int
+    private let maximumBytes: Int
     /// Setting it makes the decoder load the schemas again that were unknown, or have failed.
     package var client: RegistryClient {
         didSet { for identifier in exchange(&mismatched, with: []) { schemas[identifier] = nil } }

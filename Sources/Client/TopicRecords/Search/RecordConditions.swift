@@ -10,6 +10,7 @@ package struct RecordConditions {
     package var ignoresCase = false
     /// Each is `NAME` or `NAME=VALUE`.
     package var headers: [String] = []
+    /// Filters in their short form.
     package var fields: [FieldCondition] = []
     package var expression: FilterExpression?
     /// Only these records, by partition.

@@ -36,9 +36,6 @@ package final class RecordFilter {
         }
     }
 
-    /// .NET's writers put it before JSON.
-    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
-
     package let decoder: RecordDecoder
     package let conditions: RecordConditions
     /// The records that `matches` could not judge.
@@ -56,12 +53,11 @@ package final class RecordFilter {
     private var excludedKeys: [TopicPartition: Set<[UInt8]>] = [:]
     private let text: Needle?
     private let headers: [(name: Needle, value: Needle?)]
-    private let fields: [FieldCondition]
-    private let evaluator: FilterEvaluator?
+    /// One for the conditions on fields, and one for the expression. Within one evaluation, an error in the first would count
+    /// even if the second rules the record out by a missing field.
+    private let evaluators: [FilterEvaluator]
     private let offsets: [Int32: Set<Int64>]?
     private let times: TimeRange
-    /// Those of `fields` whose path no record has had so far.
-    private var unseenFields: [FieldCondition]
     private var hasComparedRecord = false
 
     /// - Parameter limitsWork: whether an expression may take only a bounded time for each record, as it must in a broker.
@@ -79,9 +75,8 @@ package final class RecordFilter {
             let parts = $0.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map { Needle($0) }
             return (parts[0], parts.dropFirst().first)
         }
-        fields = conditions.fields
-        unseenFields = conditions.fields
-        evaluator = conditions.expression.map { FilterEvaluator($0, limitsWork: limitsWork) }
+        let expressions = [FilterExpression(allOf: conditions.fields), conditions.expression].compactMap { $0 }
+        evaluators = expressions.map { FilterEvaluator($0, limitsWork: limitsWork) }
         offsets = conditions.offsets
         times = conditions.times
     }
@@ -94,11 +89,11 @@ package final class RecordFilter {
     /// The fields of the conditions that none of the compared records has had. It is empty until one was compared.
     package var missingFields: [String] {
         guard hasComparedRecord else { return [] }
-        return unseenFields.map(\.field) + (evaluator?.missingFields ?? [])
+        return evaluators.flatMap(\.missingFields)
     }
 
-    /// Whether the expression may have taken more than a few milliseconds for the last record.
-    var wasCostly: Bool { evaluator?.wasCostly == true }
+    /// Whether an expression may have taken more than a few milliseconds for the last record.
+    var wasCostly: Bool { evaluators.contains { $0.wasCostly } }
 
     /// Whether a search should look at the clock before it compares a record.
     ///
@@ -159,9 +154,9 @@ package final class RecordFilter {
         if let offsets, offsets[partition.partition]?.contains(record.offset) != true { return .mismatch }
         guard times.contains(record.timestamp) else { return .mismatch }
         hasComparedRecord = true
-        // These two see every record, so that `missingFields` does not depend on the other conditions.
-        var outcome = fields.isEmpty ? Outcome.met : compareFields(of: record, in: partition)
-        if let evaluator {
+        var outcome = Outcome.met
+        // The evaluators see every record, so that `missingFields` does not depend on the other conditions.
+        for evaluator in evaluators {
             let evaluated = evaluate(record, in: partition, by: evaluator)
             outcome.require(evaluated)
         }
@@ -231,39 +226,6 @@ package final class RecordFilter {
         return .unknown(reason: reason)
     }
 
-    // MARK: FIELD=VALUE
-
-    private func compareFields(of record: ConsumedRecord, in partition: TopicPartition) -> Outcome {
-        switch decoder.read(.value, of: record, in: partition, forFilter: true) {
-        case .stored(let bytes): bytes.map(compareFields(json:)) ?? .unmet
-        case .decoded(let decoded) where decoded.json == .null: .unmet
-        case .decoded(let decoded): decoded.json.serialized.withUnsafeBytes(compareFields(json:))
-        case .undecodable(_, let reason): .unknown(reason: reason)
-        }
-    }
-
-    private func compareFields(json value: UnsafeRawBufferPointer) -> Outcome {
-        if let error = value.errorInJSONBrackets { return .unknown(reason: error.description) }
-        let mayMatch = fields.allSatisfy { $0.mayBeMet(by: value) }
-        guard mayMatch || mayHaveUnseenField(json: value) else { return .unmet }
-        let text = UnsafeRawBufferPointer(rebasing: value.dropFirst(value.starts(with: Self.byteOrderMark) ? 3 : 0))
-        guard text.count <= decoder.schemas?.maximumBytes ?? .max else {
-            return mayMatch ? .unknown(reason: "the value is too large to decode") : .unmet
-        }
-        var isWellFormed = false
-        let isMatch = TokenizedJSON.test(text) { json in
-            isWellFormed = true
-            unseenFields.removeAll { $0.isPresent(in: json) }
-            return mayMatch && fields.allSatisfy { $0.isMet(by: json) }
-        }
-        if mayMatch, !isWellFormed { return .unknown(reason: EvaluationError.malformedJSON.description) }
-        return Outcome(isMet: isMatch)
-    }
-
-    private func mayHaveUnseenField(json value: UnsafeRawBufferPointer) -> Bool {
-        !unseenFields.isEmpty && unseenFields.contains { $0.mayBePresent(in: value) }
-    }
-
     // MARK: Expressions
 
     private func evaluate(_ record: ConsumedRecord, in partition: TopicPartition, by evaluator: FilterEvaluator)
@@ -274,8 +236,8 @@ package final class RecordFilter {
         let value =
             evaluator.usesValue
             ? decoder.read(.value, of: record, in: partition, forFilter: true) : .stored(record.value)
-        let verdict = lend(key, as: .key, of: record, in: partition) { key in
-            lend(value, as: .value, of: record, in: partition) { value in
+        let verdict = lend(key, as: .key, of: record, in: partition, testsPresence: evaluator.testsPresence) { key in
+            lend(value, as: .value, of: record, in: partition, testsPresence: evaluator.testsPresence) { value in
                 evaluator.evaluate(
                     FilterInput(
                         partition: partition.partition, offset: record.offset, timestamp: record.timestamp, key: key,
@@ -295,14 +257,14 @@ package final class RecordFilter {
     @inline(__always)
     private func lend(
         _ content: ComparedPart, as part: RecordPart, of record: ConsumedRecord, in partition: TopicPartition,
-        to body: (FilterInput.Part) -> FilterEvaluator.Verdict
+        testsPresence: Bool, to body: (FilterInput.Part) -> FilterEvaluator.Verdict
     ) -> FilterEvaluator.Verdict {
         switch content {
         case .stored(let bytes): return body(FilterInput.Part(stored: bytes))
         case .undecodable(let bytes, _): return body(.undecodable(bytes))
         case .decoded(let decoded):
             return decoded.json.serialized.withUnsafeBytes { json in
-                guard evaluator?.testsPresence == true, case .schema(_, message: .some) = decoded.encoding else {
+                guard testsPresence, case .schema(_, message: .some) = decoded.encoding else {
                     return body(.decoded(json))
                 }
                 guard let setFields = decoder.decode(part, of: record, in: partition) else {
