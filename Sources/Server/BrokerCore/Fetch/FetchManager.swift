@@ -1,4 +1,5 @@
 import MartletBytes
+import MartletCollections
 import MartletConfiguration
 import MartletKafkaProtocol
 import MartletPartitions
@@ -16,6 +17,17 @@ struct SpareFetchMemory {
     var targets: [FetchTarget] = []
     /// Taken by a fetch until it waits, or its response is written.
     var reads: [PartitionRead] = []
+
+    @inline(__always)
+    mutating func takeTargets() -> [FetchTarget] { exchange(&targets, with: []) }
+
+    /// - Parameter used: has to be the only reference to its memory, or emptying it would allocate.
+    @inline(__always)
+    mutating func putBack(targets used: consuming [FetchTarget]) {
+        guard used.count <= Self.maximumPartitions else { return }
+        used.clear()
+        targets = consume used
+    }
 }
 
 /// The fetch requests of one shard: their sessions, and those that wait for records.
