@@ -43,16 +43,16 @@ package enum OffsetTarget: Equatable {
 
 /// The offsets of a partition that determine where a group's offset can be moved.
 package struct OffsetBounds: Equatable {
-    package let committed: Int64?
+    let committedPosition: LogPosition?
     package let earliest: Int64
     package let latest: Int64
     /// The offset that was found for a time.
     var atTime: Int64?
-    /// `committed` with its leader epoch.
-    var committedPosition: LogPosition?
     /// Where the group would go on, if the log has lost records before `committed`. It is looked up only for a shift.
     var truncatedAt: Int64?
     var skipped = SkippedOffsets()
+
+    package var committed: Int64? { committedPosition?.offset }
 }
 
 /// Why an offset cannot be moved.
@@ -272,8 +272,9 @@ extension GroupAdmin {
             var bounds: [TopicPartition: OffsetBounds] = [:]
             for (partition, start) in earliest {
                 bounds[partition] = OffsetBounds(
-                    committed: committed[partition]?.offset, earliest: start, latest: latest[partition] ?? start,
-                    atTime: atTime[partition], committedPosition: committed[partition]?.position,
+                    committedPosition: committed[partition]?.position, earliest: start,
+                    latest: latest[partition] ?? start,
+                    atTime: atTime[partition],
                     truncatedAt: truncations[partition], skipped: client.metadata.skippedOffsets(of: partition))
             }
             completion(.success(Result { () throws(OffsetPlanError) in try target.plan(bounds) }))

@@ -1,6 +1,7 @@
 import MartletArgumentParsing
 import MartletBytes
 import MartletCommandSession
+import MartletKafkaClientCore
 import MartletKafkaMessages
 import Testing
 
@@ -12,7 +13,8 @@ struct OffsetPlanTests {
     private let other = TopicPartition(topic: "orders", partition: 1)
 
     private func bounds(_ committed: Int64?, _ earliest: Int64, _ latest: Int64, time: Int64? = nil) -> OffsetBounds {
-        OffsetBounds(committed: committed, earliest: earliest, latest: latest, atTime: time)
+        let position = committed.map(LogPosition.unverified(offset:))
+        return OffsetBounds(committedPosition: position, earliest: earliest, latest: latest, atTime: time)
     }
 
     @Test(arguments: [(18, 2, 20), (18, 3, 31), (18, 13, 61), (25, 1, 31), (31, -1, 30), (31, -2, 19), (61, -13, 18)])
@@ -53,7 +55,7 @@ struct OffsetPlanTests {
         }
         // The present offset of a group is kept even if it is outside of the log.
         let gone = try #require(try OffsetTarget.current.plan([orders: bounds(5, 10, 100)]).first)
-        #expect(gone == OffsetMove(partition: orders, from: 5, to: 5))
+        #expect(gone == OffsetMove(partition: orders, from: 5, to: 5, keptPosition: .unverified(offset: 5)))
     }
 
     @Test func withoutAnOffsetTheEndIsTheCurrentPlace() throws {
