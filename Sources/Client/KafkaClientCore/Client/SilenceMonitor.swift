@@ -1,8 +1,19 @@
 import MartletBytes
-import MartletClientMessages
 import MartletKafkaConnections
-import MartletKafkaProtocol
 import MartletNetworking
+
+/// What a `SilenceMonitor` needs of the client that owns it.
+protocol SilenceMonitorHost: AnyObject {
+    var loop: any ClientLoop { get }
+    var connections: [ConnectionKey: BrokerConnection] { get }
+    var metadata: ClusterMetadata { get }
+
+    func knownCoordinator(of key: CoordinatorKey) -> Int32?
+    /// Returns an idle connection to a broker that can be asked about one of the silent ones.
+    func connectionForProbe(ofSilent endpoints: [BrokerAddress]) -> BrokerConnection?
+    /// Asks where the routes lead now, and calls `abandonMovedRequests` after each response that says so.
+    func probe(_ routes: [Route], on connection: BrokerConnection)
+}
 
 /// Frees the requests that wait at a silent broker, once another broker can serve them.
 ///
@@ -45,16 +56,16 @@ final class SilenceMonitor {
         let routes: [Route]
     }
 
-    private unowned let client: Client
+    private unowned let client: any SilenceMonitorHost
     private var timer: ClientTimer?
     private var episode: Episode?
 
-    init(of client: Client) { self.client = client }
+    init(of client: any SilenceMonitorHost) { self.client = client }
 
     /// Checks the connections from now on, until none has a request.
     func start() {
         guard timer == nil else { return }
-        timer = client.loop.schedule(after: Self.checkInterval) { [weak client] in client?.silenceMonitor.check() }
+        timer = client.loop.schedule(after: Self.checkInterval) { [weak self] in self?.check() }
     }
 
     func stop() {
@@ -86,57 +97,16 @@ final class SilenceMonitor {
         if episode?.isProbeDue(at: now) == true { probe(for: stalls) }
     }
 
-    // MARK: Probes
-
-    /// Probes have connections of their own. On the others they could wait behind writes that wait for the silent broker.
     private func probe(for stalls: [Stall]) {
-        let candidates = client.candidates(for: .probe).filter { candidate in
-            candidate.load == 0 && stalls.contains { $0.connection.endpoint != candidate.endpoint }
-        }
-        guard let connection = client.best(of: candidates) else { return }
+        guard let connection = client.connectionForProbe(ofSilent: stalls.map(\.connection.endpoint)) else { return }
         episode?.lastProbe = client.loop.now
-        var topics: Set<String> = []
-        var keys: Set<CoordinatorKey> = []
-        for route in stalls.flatMap(\.routes) {
-            switch route.role {
-            case .anyBroker: break
-            case .leader(let partitions): topics.formUnion(partitions.map(\.topic))
-            case .coordinator(let key): keys.insert(key)
-            }
-        }
-        let responder = connection.endpoint
-        var request = MetadataRequest()
-        request.allowAutoTopicCreation = false
-        request.topics = topics.sorted().map(MetadataRequest.MetadataRequestTopic.init(name:))
-        send(request, on: connection) { client, response in
-            guard response.errorCode == .none, !response.brokers.isEmpty else { return }
-            client.learn(response)
-            client.silenceMonitor.abandonMovedRequests(afterResponseFrom: responder)
-        }
-        for key in keys {
-            send(FindCoordinatorRequest(), on: connection, adapt: key.fill) { client, response in
-                guard case .success = client.learnCoordinator(of: key, from: response) else { return }
-                client.silenceMonitor.abandonMovedRequests(afterResponseFrom: responder)
-            }
-        }
-    }
-
-    /// A failure is ignored, since the next probe goes to another broker.
-    private func send<Request: KafkaRequest>(
-        _ request: Request, on connection: BrokerConnection,
-        adapt: @escaping (inout Request, Int16) -> Void = { _, _ in },
-        received: @escaping (Client, Request.Response) -> Void
-    ) {
-        let deadline = client.loop.now + client.configuration.requestTimeout
-        let outgoing = OutgoingRequest(request, deadline: deadline, adapt: adapt) { [weak client] result in
-            if let client, case .success(let response) = result { received(client, response) }
-        }
-        connection.send(outgoing)
+        client.probe(stalls.flatMap(\.routes), on: connection)
     }
 
     // MARK: Abandoning
 
-    private func abandonMovedRequests(afterResponseFrom responder: BrokerAddress) {
+    /// Abandons the requests that another broker can serve, by what the client knows now.
+    func abandonMovedRequests(afterResponseFrom responder: BrokerAddress) {
         var isResending = false
         for stall in stalls where stall.connection.endpoint != responder {
             let abandoned = stall.connection.abandonRequests { request in
