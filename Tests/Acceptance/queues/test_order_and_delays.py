@@ -304,7 +304,7 @@ def test_the_start_offset_is_that_of_the_oldest_scheduled_job(broker, queue):
     queue.set(DELAYS)
     add(queue, *[(job, None, now_ms() + 1_000) for job in range(5)], (5, None, now_ms() + HOUR))
     acknowledge(broker, accept=take(broker, 5))
-    wait_until(lambda: queue.describe()["partitions"][0]["committed"] == 5)
+    assert queue.describe()["partitions"][0]["committed"] == 5
 
 
 def test_a_redelivery_does_not_hasten_a_deferred_job(broker, queue):

@@ -84,10 +84,12 @@ extension InFlightRecords {
         }
     }
 
-    /// Counts the overdue records, and asks for the scans that make `startOffset` exact. Each record that falls due may change
-    /// both, so this is for a timer.
+    /// Counts the overdue records, and makes `startOffset` exact or asks for the scans that will. Each record that falls due may
+    /// change both, so this is for a timer, and for whoever asks for a report.
     public mutating func refreshReports(wall: WallTime) {
+        let previousStart = schedule.startOffset
         schedule.findStart()
+        if schedule.startOffset != previousStart { revision += 1 }
         schedule.refreshCount(wall: wall)
         keys.refreshCount(wall: wall)
     }

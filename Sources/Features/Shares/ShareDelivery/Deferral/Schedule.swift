@@ -147,8 +147,11 @@ struct Schedule: Equatable, Sendable {
         return missing
     }
 
-    /// Asks for scans that make `startOffset` that of a scheduled record, unless it is.
-    mutating func findStart() { isFindingStart = spans.first.map { $0.mayStartLater && !$0.isRescanning } ?? false }
+    /// Makes `startOffset` that of a scheduled record, or asks for the scans that will.
+    mutating func findStart() {
+        if !spans.isEmpty { spans[0].moveStartByCache() }
+        isFindingStart = spans.first.map { $0.mayStartLater && !$0.isRescanning } ?? false
+    }
 
     /// Where the next of those scans begins.
     var startScanOffset: Int64? { isFindingStart ? startOffset : nil }

@@ -186,6 +186,14 @@ struct ScheduleSpan: Equatable, Sendable {
         offsets = start..<offsets.upperBound
     }
 
+    /// Does the same without a scan, if all records of the span are in memory.
+    mutating func moveStartByCache() {
+        guard mayStartLater, !isRescanning, cached.horizon == nil else { return }
+        guard let start = cached.records.lazy.map(\.offset).min() else { return }
+        offsets = start..<offsets.upperBound
+        mayStartLater = false
+    }
+
     /// Returns nil unless this record of the span is still scheduled.
     func scheduledRecord(for scanned: ScannedRecord) -> ScheduledRecord? {
         if rules.excludesKeys, scanned.key != nil { return nil }

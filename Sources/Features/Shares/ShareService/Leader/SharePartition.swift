@@ -86,6 +86,8 @@ final class SharePartition: PartitionSubscriber {
 
     /// Returns the state, and what only the leader knows: who holds locks, and why records or dead letters wait.
     func describe() -> ShareStateResult {
+        // A reset to the reported start offset would otherwise repeat the scheduled jobs that were finished since the last sweep.
+        if records?.hasDeferredRecords == true { changeRecords { $0.refreshReports(wall: wall) } }
         var result = ShareStateResult(state: snapshot)
         result.deadLetterProblem = deadLetterWriter.problem
         result.deliveryProblem = deliveryProblem(of: result.state)
