@@ -39,7 +39,7 @@ def test_the_overview_leads_to_the_time_at_which_a_lag_began(console):
     site.produce("orders", [{"value": "x", "timestamp": queues.now_ms() - 5 * MINUTE}] * 500)
     wait_until(lambda: api.get("/groups/billing/lag")["episodes"])
     console.page.reload()
-    console.inspect("Groups that are behind", "500 records, no members")
+    console.inspect("Groups that are behind", "500 offsets, no members")
     console.follow("billing")
     console.inspect("The lag began between", "It had reached 500 offsets", "is not back to normal")
     console.page.set_viewport_size({"width": 390, "height": 800})

@@ -542,7 +542,8 @@ def test_sessions_searches_and_streams_end_with_what_allowed_them(api, admin, na
         admin.call("PUT", f"/users/{name}", password="né:w")
         assert api.basic(name, "né:w").read(name) and sasl.Peer(api.broker).scram(name, "né:w").is_served()
     elif change == "deletion":
-        admin.delete(f"/users/{name}")
+        # The grant would be removed first, and end the streams by itself.
+        admin.delete(f"/users/{name}", keepAcls="true")
     else:
         admin.delete("/acls", **rule)
     for caller, stream in zip(callers, streams):
@@ -555,7 +556,7 @@ def test_a_waiting_worker_gets_no_job_after_its_user_was_deleted(api, admin, nam
     path = f"/topics/{name}/jobs"
     with api.basic(name).sent("POST", f"/api/v1{path}", json.dumps({"group": name, "waitMs": 20_000})) as waiting:
         wait_until(lambda: admin.items("/groups", filter=name))
-        admin.delete(f"/users/{name}")
+        admin.delete(f"/users/{name}", keepAcls="true")
         admin.produce(name, "job")
         assert waiting.getresponse().status == 401
     jobs = admin.post(path, group=name, waitMs=20_000)["records"]
