@@ -589,7 +589,7 @@ def test_what_was_printed_before_a_registry_failed_is_not_read_again(broker, opt
     if "--share" in options:
         # This reserves the name for a share group.
         ok(broker, "config", "set", "--group", "steps", "share.auto.offset.reset=earliest")
-    ok(broker, "produce", "orders", input="plain\n" + framed)
+    ok(broker, "produce", "orders", "--binary", input="plain\n" + framed)
     command = ["consume", "orders", "--group", "steps", *options]
     failed = martlet(*command, "--decode", "--registry", f"http://127.0.0.1:{reserve_port()}", broker=broker)
     assert (failed.returncode, failed.stdout) == (1, "plain\n")
