@@ -379,4 +379,6 @@ def test_an_older_archive_gets_a_higher_leader_epoch_than_the_restored_topic(bro
     assert broker.stop() == 0
     shutil.rmtree(broker.data)
     shutil.move(tmp_path / "archive", broker.data)
+    # The clock gives an epoch for each half second. A restore right after a start takes that of the next one.
+    time.sleep(0.5)
     assert mirrors.leader_epoch(broker.start(), "orders") > restored

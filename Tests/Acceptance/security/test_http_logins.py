@@ -280,7 +280,7 @@ def test_a_waiting_request_ends_with_its_user(tmp_path):
         body = json.dumps({"records": [{"value": "waits for the third replica"}]})
         with admin.basic("alice").sent("POST", "/api/v1/topics/slow/records", body) as waiting:
             wait_until(lambda: "NOT_ENOUGH_REPLICAS" in "".join(metrics(Api(each)) for each in cluster.brokers[:2]))
-            admin.delete("/users/alice")
+            admin.delete("/users/alice", keepAcls="true")
             assert waiting.getresponse().status == 401
 
 
